@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "api/attempt_inside.h"
+#include "api/moment_access.h"
 #include "api/moment_inside.h"
 #include "machine/key_order.h"
 #include "ram/attempt.h"
@@ -27,10 +28,16 @@ machine::KeyBounds bounds_of(const KeyRange& keys) {
   return {.lower = keys.lower(), .upper = keys.upper()};
 }
 
+// Whether a range of `table` fails. RangeCursor::status() would count as the program's question,
+// and excuse its own unchecked ranges of that table.
+bool lacks_order(const Moment& moment, std::string_view table) {
+  return !machine::KeyOrder::of(*MomentAccess::inside(moment).reading, table);
+}
+
 Result<std::optional<RangeRow>> first_row_of(const Moment& moment, std::string_view table,
                                              KeyRange keys, Direction direction) {
   RangeCursor rows = moment.range(table, std::move(keys), {.direction = direction, .limit = 1});
-  if (!rows.status().ok()) return rows.status();
+  if (lacks_order(moment, table)) return table_is_not_ordered();
   return rows.begin() == rows.end() ? std::nullopt : std::optional(*rows.begin());
 }
 
@@ -140,7 +147,7 @@ Result<std::optional<RangeRow>> Moment::previous(std::string_view table,
 Result<uint64_t> Attempt::erase_range(std::string_view table, KeyRange keys, uint64_t limit) {
   RangeCursor rows = range(table, std::move(keys),
                            {.limit = std::min(limit, kErasedRowsMax + 1), .keys_only = true});
-  if (!rows.status().ok()) return rows.status();
+  if (lacks_order(*this, table)) return table_is_not_ordered();
   Batch erases;
   for (const RangeRow& row : rows) erases.erase(table, row.key);
   const uint64_t count = erases.edits();

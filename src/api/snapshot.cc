@@ -119,8 +119,8 @@ struct [[gnu::visibility("hidden")]] SnapshotWatch::Inside {
   }
 
   // Tries once to resume after an interruption. Returns nullopt if further tries are pointless.
+  // Requires: a ListenerScope.
   std::optional<Status> start_over(const std::stop_token& stop) {
-    const ListenerScope scope(table);
     Node& node = TableAccess::node(table);
     const bool has_stopped = node.status().status().code() == Code::kUnavailable;
     if (has_stopped) return std::nullopt;
@@ -137,8 +137,11 @@ struct [[gnu::visibility("hidden")]] SnapshotWatch::Inside {
   void run(const std::stop_token& stop) {
     while (interrupted.wait(stop).has_value()) {
       for (;; pause_before_retry(stop)) {
-        const std::optional<Status> status =
-            stop.stop_requested() ? std::nullopt : start_over(stop);
+        if (stop.stop_requested()) return;
+        // The scope includes the deletion, so that ~Node also waits for the listener's destructors.
+        const Table kept = table;
+        const ListenerScope scope(kept);
+        const std::optional<Status> status = start_over(stop);
         if (deleting_thread == std::this_thread::get_id()) {
           thread.disown();
           delete this;

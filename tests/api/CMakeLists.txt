@@ -26,6 +26,10 @@ if(NOT RAM_TESTS)
   return()
 endif()
 
+set(test_interface python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_interface.py ${CMAKE_CXX_COMPILER})
+ram_script_test(NAME api_interface NEEDS LABELS process more TIMEOUT 300
+  COMMAND ${test_interface} Signatures ReleasedPrograms)
+
 # The optional headers with other libraries. ram needs none of them, and other platforms lack them.
 include(CheckCXXSourceCompiles)
 check_cxx_source_compiles([[
@@ -42,13 +46,13 @@ if(RAM_HAS_OTHER_LIBRARIES AND NOT CMAKE_CROSSCOMPILING)
   target_compile_definitions(other_libraries_test PRIVATE
     $<$<CXX_COMPILER_ID:Clang>:ASIO_HAS_CO_AWAIT>)
   ram_test(NAME boost_asio SOURCES boost_asio_test.cc DEPENDS api)
-  ram_script_test(NAME api_interface NEEDS LABELS process more TIMEOUT 300
-    COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_interface.py ${CMAKE_CXX_COMPILER})
+  ram_script_test(NAME api_mistakes NEEDS LABELS process more TIMEOUT 300
+    COMMAND ${test_interface} Mistakes)
   ram_script_test(NAME api_other_toolchains NEEDS ram_library LABELS process long TIMEOUT 1200
     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/other_toolchains ${PROJECT_BINARY_DIR})
 else()
   unset(RAM_HAS_OTHER_LIBRARIES CACHE)  # to look again after they are installed
-  ram_script_test(NAME api_interface NEEDS
+  ram_script_test(NAME api_other_libraries NEEDS
     COMMAND ${CMAKE_COMMAND} -E echo "SKIPPED: needs Asio, Boost, nlohmann-json and protobuf")
 endif()
 

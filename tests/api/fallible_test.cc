@@ -230,6 +230,17 @@ TEST(FallibleFunctions, ForEachVisitsEveryKeyOnceAndStopsAtTheFirstError) {
   EXPECT_EQ(done.status().message(), refusal().message());
   EXPECT_EQ(visited, 300U);
   for (const auto& [key, value] : node.table("t").snapshot()) EXPECT_EQ(value, "old") << key;
+
+  const auto rewrite = [&](Attempt& attempt) {
+    visited = 0;
+    return attempt.for_each("t", [&](std::string_view key, const View&) {
+      ++visited;
+      attempt.put("t", key, "new");
+      return Status();
+    });
+  };
+  EXPECT_TRUE(node.transact(rewrite).ok());
+  EXPECT_EQ(visited, kKeys);
   EXPECT_THAT(node.moment().for_each("t", {}).message(), HasSubstr("function is empty"));
 }
 

@@ -174,6 +174,8 @@ TEST_F(OrderedTable, AProgramThatKnowsOfTheFailedRangeStillCommits) {
     EXPECT_TRUE(commits([](Attempt& a) { (void)a.range("bookings").status(); }, asks_first));
     EXPECT_TRUE(commits([](Attempt& a) { (void)a.is_ordered("bookings"); }, asks_first));
     EXPECT_FALSE(commits([](Attempt& a) { (void)a.is_ordered("another"); }, asks_first));
+    EXPECT_FALSE(commits([](Attempt& a) { (void)a.first("bookings"); }, asks_first));
+    EXPECT_FALSE(commits([](Attempt& a) { (void)a.erase_range("bookings", {}); }, asks_first));
   }
 }
 

@@ -1,6 +1,6 @@
 """What the public headers let a program compile, and what they refuse.
 
-    test_interface.py [COMPILER]
+    test_interface.py [COMPILER [CLASS]...]
 """
 
 import collections
@@ -121,4 +121,4 @@ class Mistakes(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main(argv=sys.argv[:1])
+    unittest.main(argv=sys.argv[:1] + sys.argv[2:])

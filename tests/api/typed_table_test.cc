@@ -255,6 +255,24 @@ TEST_F(TypedTables, TheErrorsOfTheNodePassThrough) {
   EXPECT_EQ(stock_.decode(stock_.table().snapshot()).status().code(), Code::kUnavailable);
 }
 
+TEST_F(TypedTables, APartThatDoesNotFitItsElementSelectsNoRows) {
+  const TypedTable<std::tuple<uint16_t, int>, int> narrow(stock_.table());
+  ASSERT_TRUE(narrow.put({1, 1}, 0).ok());
+  EXPECT_EQ(narrow.range(narrow.under(1)).size(), 1U);
+  EXPECT_EQ(narrow.range(narrow.under(65'537)).size(), 0U);
+}
+
+TEST(TypedTablesOfACluster, AnUpdateDoesNotReportTheErrorOfAStaleValue) {
+  LocalCluster cluster = *LocalCluster::start(2);
+  const TypedTable<int, int> stock(cluster[0].table("stock"));
+  ASSERT_TRUE(stock.table().put(stock.key(42), "many").ok());
+  cluster.kill(1);
+  // Until the lease has run out.
+  while (stock.table().contains(stock.key(42), {.timeout = 100ms}).ok()) std::this_thread::yield();
+  const auto updated = stock.update(42, 0, [](int old) { return old; }, {100ms});
+  EXPECT_EQ(updated.status().code(), Code::kUnavailable) << updated.status();
+}
+
 TEST(TypedRowsDeathTest, FailedRowsNeverLookEmpty) {
   GTEST_FLAG_SET(death_test_style, "threadsafe");
   const Rows<int, int> rows(Status::unavailable("no quorum"));
