@@ -184,6 +184,31 @@ TEST(LastCopy, ALeavingSurvivorRecoversAndPassesTheDataOn) {
   }
 }
 
+TEST(LastCopy, AControlledNodeThatIsStoppedAfterItsRecoveryWaitsOnlyWhileItIsAlone) {
+  for (const bool do_others_join : {false, true}) {
+    Script s(1, Script::swarm());
+    configure_all(s, 3, [](node::CoreOptions& options) { options.stay_max = kLeaveTimeout; });
+    Place& survivor = lose_two_of_three(s);
+    const auto recovered = s.recover(survivor, /*others_are_dead=*/true);
+    ASSERT_TRUE(s.pass_until([&] { return recovered->has_value(); }));
+    if (do_others_join) {
+      s.start_all();
+      ASSERT_TRUE(s.settle());
+      time_to_exit(s, {&s.at(0), &s.at(1)});
+      EXPECT_LT(time_to_exit(s, {&survivor}), 1s);
+    } else {
+      survivor.stop();
+      s.pass(5s);
+      ASSERT_TRUE(survivor.lives()) << "the only copy has exited";
+      EXPECT_THAT(survivor.status().waiting_for, HasSubstr("has the only copy of the data"));
+      s.start_all();
+      ASSERT_TRUE(s.pass_until([&] { return !survivor.lives(); }, 10s));
+      s.expect_value("key", "value");
+    }
+    EXPECT_EQ(s.failure(), "");
+  }
+}
+
 // ---- --check-before-bootstrap ----
 
 constexpr const char* kService = "service:7000";

@@ -145,9 +145,15 @@ void Link::send_early_frames() {
 }
 
 void Link::attempt_failed(std::string why, bool ask_rarely) {
+  // Silence does not show that the peer lacks TLS. A stalled peer that requires TLS would refuse an
+  // attempt without it, and the link would stay down for refused_retry.
+  const bool may_lack_tls = state_ == State::kGreeting && !ask_rarely && with_tls_ && !greeted_ &&
+                            timer_.running() && options_.security->proof_is_optional();
   if (required_) {
     stream_.reset();
-    return resolve();
+    if (!may_lack_tls) return resolve();
+    without_tls_ = std::move(why);
+    return connect(dialled_);
   }
   trouble_ = std::move(why);
   // A peer that has just rejected this node need not listen at all of its addresses.
@@ -162,10 +168,7 @@ void Link::attempt_failed(std::string why, bool ask_rarely) {
     const Endpoint there = stream_->peer();
     stream_.reset();
     break_later_.cancel();
-    // Silence does not show that the peer lacks TLS. A stalled peer that requires TLS would refuse
-    // an attempt without it, and the link would stay down for refused_retry.
-    const bool timed_out = !timer_.running();
-    if (with_tls_ && !greeted_ && !timed_out && options_.security->proof_is_optional()) {
+    if (may_lack_tls) {
       without_tls_ = trouble_;
       return connect({there});
     }

@@ -92,6 +92,17 @@ class PeerSecurityTest : public testing::Test {
   std::vector<std::string> files_;
 };
 
+TEST_F(PeerSecurityTest, AShortcutAlsoReachesAPeerThatHasNoSecretYet) {
+  listen(knowing("bob", ""));
+  alices = knowing("alice", kSecret, /*optional=*/true);
+  LinkOptions options{.to = {"no-such-host.invalid", 1},
+                      .self = {.source = kAlice, .address = "127.0.0.1:1", .name = "alice"}};
+  options.security = alices.get();
+  options.shortcut = {Endpoint::literal({"127.0.0.1", inbound->port()}).front(), kBob};
+  link = std::make_unique<Link>(loop, random, log, options, LinkEvents{});
+  EXPECT_TRUE(comes_up());
+}
+
 TEST_F(PeerSecurityTest, ANodeWithTheSecretIsAPeer) {
   listen(knowing("bob", kOther + "\n" + kSecret));
   dial(knowing("alice", kSecret));

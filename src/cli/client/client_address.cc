@@ -23,7 +23,8 @@ Status check_address_text(const std::string& typed) {
   const std::string fault = fault_of(typed);
   if (fault.empty() && typed.find(',') == std::string::npos) return {};
   // A URL may have a password in it, which must not be printed.
-  const std::string what = typed.find('@') == std::string::npos ? "'" + typed + "'" : "a URL";
+  const std::string what =
+      typed.find_first_of("@?") == std::string::npos ? "'" + typed + "'" : "a URL";
   if (is_socket_path(typed)) return Status::invalid(what + advice_for_socket_path(kUsualPort));
   if (fault.empty() || is_several_addresses(typed)) {
     return Status::invalid("'" + typed + "' is more than one address; write one of them");

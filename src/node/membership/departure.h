@@ -40,8 +40,10 @@ class Departure {
   void postpone() { stop_at_ = kNever; }
   bool begun() const { return begun_; }
 
-  // A node that recovers the cluster while it leaves must pass the data on before it exits.
-  void on_recovery() { has_recovered_ = begun_; }
+  // This node has the only copy after a recovery, and must pass the data on before it exits.
+  void on_recovery() { has_recovered_ = true; }
+  // Once it is leaving, it relies on no joiner until that has taken over.
+  void on_other_member() { has_recovered_ = has_recovered_ && begun_; }
   bool has_recovered() const { return has_recovered_; }
 
   // The leader permits this node to leave, or to stop as a member. The leader renews the permission

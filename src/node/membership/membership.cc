@@ -85,6 +85,9 @@ void Membership::beat(Instant now, FunctionRef<std::string()> waiting_for) {
   if (!restart_.is_starting() && !restart_.is_survivor()) seek_membership(now);
   if (!node_.has_replica() && joining_.is_wait_log_due(now, node_.timeouts()))
     node_.log().info("waiting: " + waiting_for());
+  if (node_.has_replica() && node_.replica().committed().servers.size() > 1) {
+    departure_.on_other_member();
+  }
   ask_if_removed(now);
   descriptions_.ask(now);
   shared_options_.beat(now);

@@ -226,7 +226,9 @@ void QuorumRecovery::continue_alone(Instant now, const Recovery::Self& self) {
   others_.leave_behind(node_.cluster(), node_.machine().revision(), node_.id(), self.members,
                        node_.peers(), survivors);
   found_anew_(now);
-  membership_.on_recovery();
+  // A controller may have ordered the stop already, and send its signal a moment later.
+  const bool is_controlled = node_.options().stay_max > Duration::zero() && !node_.has_disk();
+  if (self.leaving || is_controlled) membership_.on_recovery();
   const std::string missing = recovery_->missing(self);
   report_ = "recovered: cluster " + text_of(node_.cluster()) + " of one node goes on from " +
             text_of(node_.machine().parameters().ancestors.front()) + ", from revision " +
@@ -265,7 +267,11 @@ void QuorumRecovery::on_message(Instant now, const Peer& from, const Heading& he
   RecoveryAnswer answer{question.nonce};
   if (heading.cluster == node_.cluster()) {
     answer.quorum = !is_cluster_lost(node_, membership_, now);
-    answer.recovering = recovery_ && recovery_->request().others_are_dead && !recovery_->delegate();
+    // A leaving node yields to a survivor that stays, so that one must not wait for it.
+    const auto stays = [](const auto& survivor) { return survivor.second.stays_with_data(); };
+    answer.recovering =
+        recovery_ && recovery_->request().others_are_dead && !recovery_->delegate() &&
+        !(membership_.departure().begun() && std::ranges::any_of(recovery_->survivors(), stays));
     const LocalNode::LogEnd known = node_.log_end();
     answer.last_term = known.last_term;
     answer.last = known.last;

@@ -147,7 +147,7 @@ Recovery::Verdict Recovery::decide(Instant now, const Self& self) const {
   // A survivor that stays would discard its data, and the only copy could then exit too soon.
   const bool does_any_stay =
       (!self.leaving && self.has_data) ||
-      std::ranges::any_of(survivors_, [](const auto& one) { return !one.second.report.leaving; });
+      std::ranges::any_of(survivors_, [](const auto& one) { return one.second.stays_with_data(); });
   if (does_any_stay && (id == self.id ? self.leaving : survivors_.at(id).report.leaving)) {
     return refuse_recovery((id == self.id ? self.name : name_of(id, self)) +
                            " has the most data, but it is leaving and about to exit; save its data "

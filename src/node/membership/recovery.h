@@ -58,6 +58,9 @@ class Recovery {
     SurvivorReport report;
     // It runs a version before 0.3.0: only `report.answer` is known, and it takes no delegation.
     bool legacy = false;
+
+    // A node that has dropped its data reports an empty log.
+    bool stays_with_data() const { return !report.leaving && report.answer.last; }
   };
 
   struct Verdict {

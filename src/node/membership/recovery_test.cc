@@ -134,6 +134,8 @@ TEST_F(RecoverySurvey, ADelegatedRequestNeedsConfirmationFromTheAskedNode) {
 TEST_F(RecoverySurvey, ALeavingNodeContinuesOnlyIfNoSurvivorStays) {
   self.leaving = true;
   EXPECT_EQ(verdict().kind, Decision::kContinue);
+  hear(3, with_log(0, 0));
+  EXPECT_EQ(verdict().kind, Decision::kContinue) << "that one has no data to discard";
   hear(3, with_log(3, 9));
   EXPECT_THAT(refusal(), HasSubstr("n2 has the most data, but it is leaving"));
   hear(3, with_log(3, 10));

@@ -241,6 +241,10 @@ std::string Reporter::why_not_gone(Instant now) const {
   const std::string& voters = membership_.staying().waiting_for();
   if (!voters.empty()) return voters;
   if (node_.no_quorum(now) && node_.is_member()) return "a leader: " + why_no_quorum(now);
+  if (membership_.departure().has_recovered() && node_.replica().latest().servers.size() == 1) {
+    const std::string warning = warning_of_last_copy({});
+    return "another node to join and take the data" + (warning.empty() ? "" : "; " + warning);
+  }
   if (node_.leads()) return "another member to take over";
   return membership_.departure().stays_member() ? "its last writes"
                                                 : "the leader to remove this node";
