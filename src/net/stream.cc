@@ -392,6 +392,7 @@ void Stream::Inside::unseal() {
     return end(session->failure());
   }
   if (in_handshake || session->has_output()) flush_later.ask();
+  read_start();  // resume() leaves that to this function
   if (session->ended()) at_end();
 }
 
@@ -448,7 +449,8 @@ void Stream::resume() {
   if (in.closed || !in.paused) return;
   RAM_CHECK(!in.loop.is_visited());
   in.paused = false;
-  if (in.started) in.read_start();
+  // A session first hands over what it has. Otherwise it would grow with each short pause.
+  if (in.started && (!in.session || in.tls_undecided)) in.read_start();
   in.redeliver.ask();
 }
 

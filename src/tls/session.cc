@@ -267,7 +267,7 @@ size_t Session::read(std::span<char> room) {
   if (input_at_ == input_.size()) {
     input_at_ = 0;
     input_.clear();
-    if (input_.capacity() > kInputBytesKept) input_ = std::string();
+    if (input_.capacity() > kInputBytesKept) input_.shrink_to_fit();
   }
   if (result != 1) note(result);
   if (failure_.empty() && answers_bytes_ > kAnswersBytesMax) {

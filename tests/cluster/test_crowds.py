@@ -1,6 +1,6 @@
 """Generated crowds (crowds.py) at nodes of the advised size.
 
-RAM_CROWDS names the seeds, as `7` or `1-100`. RAM_CROWD_MIB is the nodes' --max-memory."""
+RAM_CROWDS names the seeds, as `7,9` or `1-100`. RAM_CROWD_MIB is the nodes' --max-memory."""
 
 import contextlib
 import dataclasses
@@ -24,8 +24,10 @@ FILLER_BYTES = 20_000
 
 
 def seeds():
-    first, _, last = os.environ.get("RAM_CROWDS", "1-3").partition("-")
-    return range(int(first), int(last or first) + 1)
+    # Seed 20 has TLS senders that the node pauses often.
+    for part in os.environ.get("RAM_CROWDS", "1,2,20").split(","):
+        first, _, last = part.partition("-")
+        yield from range(int(first), int(last or first) + 1)
 
 
 @dataclasses.dataclass

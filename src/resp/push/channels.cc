@@ -152,7 +152,9 @@ void Channels::drop(SubscribersByTopic::iterator place) {
 
 SharedBytes Channels::encode(const Topic& topic, const Completed::Heard& heard,
                              Version version) const {
+  constexpr size_t kFramingBytesMax = 80;
   std::string bytes;
+  bytes.reserve(topic.name.size() + heard.channel.size() + heard.text.size() + kFramingBytesMax);
   Reply reply(bytes, version);
   const bool is_pattern = topic.kind == ChannelKind::kPattern;
   reply.push(is_pattern ? 4 : 3);
@@ -164,6 +166,9 @@ SharedBytes Channels::encode(const Topic& topic, const Completed::Heard& heard,
 }
 
 SharedBytes Channels::share(std::string bytes) const {
+  // The budget counts its size, and slow subscribers may keep it for long.
+  constexpr size_t kSpareBytesMax = 1024;
+  if (bytes.capacity() - bytes.size() > kSpareBytesMax) bytes.shrink_to_fit();
   const auto counted = std::make_shared<const Counted>(std::move(bytes), unread_bytes_);
   return SharedBytes(counted, counted->view());
 }
