@@ -8,6 +8,7 @@
 
 -export([find/1, find/2, find_for_write/1, confirm/1, created/1, names/0, type/1, of_type/3]).
 -export([define/1, undefine/1, describe/2, locate/3, refuse_bag/1, retry/1, read/2, traverse/2]).
+-export([is_ordered/1]).
 
 -include("ram.hrl").
 
@@ -23,6 +24,14 @@ find(Name, Mode) ->
     case ram_data:read(ram_key:encode(Name), #options{table = ?CATALOG, reads = Mode}) of
         none -> undefined;
         Stored -> defined_as(Stored, #options{table = Name, reads = Mode})
+    end.
+
+%% @doc Also `false' if that cannot be told without waiting.
+-spec is_ordered(binary()) -> boolean().
+is_ordered(Name) ->
+    case ram_nif:fetch(?CATALOG, Name, lease) of
+        {ok, {ordered_set, _}} -> true;
+        _ -> false
     end.
 
 %% @doc Requires {@link retry/1} around it and the write.

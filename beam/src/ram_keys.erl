@@ -26,10 +26,17 @@ parse_and_fetch(Key, #{table := Table} = Options)
         {ok, _} = Found -> Found;
         error -> error;
         Slow when Slow =:= wait; Slow =:= false -> fetch(Key, ram_options:parse(Options));
-        Other -> fetched(Other, Key, ram_options:parse(Options))
+        Other ->
+            case Other =:= none andalso misses_in_ordered_set(Table, Key) of
+                true -> error;
+                false -> fetched(Other, Key, ram_options:parse(Options))
+            end
     end;
 parse_and_fetch(Key, Options) ->
     fetch(Key, ram_options:parse(Options)).
+
+misses_in_ordered_set(Table, Key) ->
+    ram_nif:member(Table, Key) =:= false andalso ram_catalog:is_ordered(atom_to_binary(Table)).
 
 fetched(wait, Key, Options) ->
     as_defined(ram_data:read(ram_options:encode_key(Key, Options), Options), Key, Options);
