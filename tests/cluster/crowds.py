@@ -180,9 +180,9 @@ def stream_readers(chance, count, name):
     entry = value(chance.choice(SIZES[2:]), 0)
     reply = array([array([bulk(name.encode()),
                           array([array([bulk(b"1-1"), array([bulk(b"f"), bulk(entry)])])])])])
+    reader = Habit(command("XREAD", "BLOCK", 0, "STREAMS", name, 0), reply, repeats=False)
     return f"blocked readers and a writer of a stream entry of {len(entry)}", [
-        *[Habit(command("XREAD", "BLOCK", 0, "STREAMS", name, 0), reply, repeats=False)] * (count - 1),
-        quietly(command("XADD", name, "1-1", "f", entry))]
+        *[reader] * (count - 1), quietly(command("XADD", name, "1-1", "f", entry))]
 
 
 def subscription(channel):
@@ -237,7 +237,8 @@ def stalled_subscribers(chance, count, name):
         channel = f"{name}:{number}".encode()
         habits += [Habit(b"", b"", repeats=False, stalls=True, greeting=subscription(channel))
                    ] * max(1, count // channels - 1)
-        habits.append(quietly(command("PUBLISH", channel, b"m" * size) * min(5_000, 20 * MIB // size)))
+        messages = min(5_000, 20 * MIB // size)
+        habits.append(quietly(command("PUBLISH", channel, b"m" * size) * messages))
     return f"stalled subscribers and publishers of {size} on {channels} channels", habits
 
 
@@ -409,7 +410,7 @@ RENEW = """if redis.call('GET', KEYS[1]) ~= ARGV[1] then return 0 end
 
 def probe(connect, pipe):
     """Another client, in a process of its own, so that the crowd's loop cannot delay it. It holds a
-    lock, and times small commands. It sends the longest time, or its failure, when it is told to."""
+    lock, and times small commands. When asked, it sends the longest time or its failure."""
     try:
         holder, client = connect(), connect()
         holder.sendall(command("RAM.OWN", "lock", "me", "NX"))

@@ -86,7 +86,8 @@ def serve_crowd(crowd):
             expect(client.refusals(crowds.sets(first, SIZE, 10), 10), [])
         assert client.info("used_memory") > 120 * MIB, "the node is not full"
         group.require_resident_code()
-        print(f"the slowest small command took {crowds.run(crowd, connect, CROWD_SECONDS_MAX):.1f} s")
+        slowest = crowds.run(crowd, connect, CROWD_SECONDS_MAX)
+        print(f"the slowest small command took {slowest:.1f} s")
 
 
 def writers():
