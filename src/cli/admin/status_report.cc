@@ -449,6 +449,7 @@ std::string StatusReport::how_reads_are_answered() const {
   }
   if (state == "joining" || state == "no-quorum") return "refused, except stale reads";
   const std::string reason = status_.text("lease_reason");
+  if (state == "leaving" && reason == "no-leader") return "refused, except stale reads";
   if (reason == "off") return "through the leader, which asks a quorum, as leases are off";
   if (status_.text("reads") == "quorum") return "through the leader, which asks a quorum";
   if (status_.text("reads") == "leader") return "through the leader";
