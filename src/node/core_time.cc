@@ -47,7 +47,10 @@ ElapsedMs NodeCore::count_time() {
 // since a step of that clock must expire nothing.
 void NodeCore::count_freeze(Duration raw) {
   const Duration gap = cluster_clock_.count_freeze(raw, node_.clock().now());
-  if (gap == Duration::zero() || !node_.slot().current().has_deadlines()) return;
+  if (gap == Duration::zero()) return;
+  // The freeze may have begun after `raw` was read, and the next reading must not count it again.
+  (void)cluster_clock_.now(node_.clock().raw(), /*absence=*/Duration::zero());
+  if (!node_.slot().current().has_deadlines()) return;
   node_.log().info("this node did not run for " + std::to_string(gap / std::chrono::seconds(1)) +
                    " s; TTLs count that time, because of --count-downtime");
 }

@@ -311,6 +311,13 @@ class Embedded:
     def environment(self):
         return nodes.ENVIRONMENT
 
+    def check_table(self, interface, declaration, table, call, others):
+        """Each call that takes a key is in the table, or is one of `others`."""
+        declared = set(re.findall(declaration, (HERE.parents[1] / interface).read_text()))
+        called = set(re.findall(call, (HERE / table).read_text()))
+        self.assertGreater(len(declared & called), 5)
+        self.assertEqual(declared - called - set(others.split()), set(), f"add them to {table}")
+
     def test_an_expired_key_is_absent(self):
         programs = [self.start(), self.start("without-a-lease")]
 
@@ -335,6 +342,11 @@ class Cpp(Embedded, Cluster):
     def command(self):
         return [os.environ["RAM_EVERY_READ"]]
 
+    def test_no_call_is_left_out(self):
+        # next and previous are ranges, which may list an expired key.
+        self.check_table("include/ram/table.h", r" (\w+)\(std::string_view key\b", "every_read.cc",
+                         r"table\.(\w+)\(", "put watch next previous")
+
 
 class Erlang(Embedded, Cluster):
     def more_flags(self):
@@ -342,6 +354,12 @@ class Erlang(Embedded, Cluster):
 
     def command(self):
         return [HERE / "every_read.escript"]
+
+    def test_no_call_is_left_out(self):
+        # These return nothing of the key, or take a name, which has no TTL.
+        self.check_table("beam/src/ram.erl", r"-spec (\w+)\(key\(\)", "every_read.escript",
+                         r"\bram:(\w+)\(", "put delete update watch register_name unregister_name "
+                         "whereis_name send with_lock")
 
     def environment(self):
         built = os.environ.get("RAM_BEAM_DIR", str(HERE.parents[1] / "build/beam"))

@@ -106,10 +106,12 @@ class Undo(unittest.TestCase):
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
         return done.stdout + done.stderr
 
-    def undo_at(self, node):
+    def undo_at(self, node, before_loading=lambda: None):
         revision = logged_revision(node)
         self.assertIn(f"add --before {revision}\n", self.follow_manual("cp -a", node))
         self.follow_manual("--before", node, REVISION=str(revision))
+        self.follow_manual("--output after.ram", node)
+        before_loading()
         self.follow_manual("ram load before.ram", node)
 
     def dump(self, directory, *flags):
@@ -140,6 +142,40 @@ class Undo(unittest.TestCase):
             self.assertIn(client.call("TTL", "session"), range(3000, 3700))
             client.call("SELECT", "jobs")
             self.assertEqual(client.call("LRANGE", "queue", 0, -1), [b"a", b"b"])
+
+    def test_the_procedure_for_a_dropped_ordered_table(self):
+        (node,) = self.durable(1)
+        with node.connect() as client:
+            client.call_all([("RAM.CREATE", "t", "ORDERED"), ("SELECT", "t"), ("SET", "a", 1),
+                             ("RAM.DROP", "t"), ("SET", "b", 2)])
+            self.undo_at(node, lambda: client.call("RAM.DROP", "t"))
+            self.assertEqual(client.call("RAM.RANGE", "-", "+"), [b"a", b"1", b"b", b"2"])
+
+    def test_one_table_comes_back_through_a_scratch_node(self):
+        (node,) = self.durable(1)
+        with node.connect() as client:
+            client.call_all([("SET", "session", 1), ("SELECT", "jobs"), ("SET", "job", 1),
+                             ("FLUSHDB",), ("RAM.IN", 0, "DEL", "session")])
+            shutil.copytree(self.bed.directory / "n1", self.bed.directory / "copy")
+            self.dump("copy", "--before", logged_revision(node))
+            scratch = self.bed.add("d1", *nodes.free_ports(2), flags=(
+                "--bootstrap-from", str(self.bed.directory / "out.ram"))).start().wait_ok()
+            code, _, error = nodes.run("load", f"redis://{shards.address_of(scratch)}/jobs",
+                                       shards.address_of(node))
+            self.assertEqual(code, 0, error)
+            self.assertEqual(client.call("GET", "job"), b"1")
+        self.assertEqual(node.ask("EXISTS", "session"), 0)
+
+    def test_a_write_that_may_not_be_committed_is_pointed_out(self):
+        (node,) = self.durable(1)
+        for number in range(3):  # each write records that the one before it was committed
+            revision = node.ask("RAM.CAS", number, 0, "value")
+        node.kill()
+        said = [nodes.run("dump", "--data-dir", str(self.bed.directory / "n1"), "--before",
+                          str(before), "-o", str(self.bed.directory / "out.ram"))[2]
+                for before in (revision, revision + 1)]
+        self.assertEqual(said[0], "")
+        self.assertIn("do not say whether the last of these writes were committed", said[1])
 
     def test_the_procedure_with_shards(self):
         self.bed.start("a", "b")

@@ -46,7 +46,7 @@ class Incidents(unittest.TestCase):
                     if containing in text)
         shell = f'redis-cli() {{ command redis-cli -p {node.client_port} "$@"; }}\n{block}'
         return subprocess.run(["bash", "-ec", shell], capture_output=True, text=True, check=True,
-                              timeout=nodes.PATIENCE).stdout
+                              cwd=self.nodes.directory, timeout=nodes.PATIENCE).stdout
 
     def test_one_key_of_one_table_fills_the_memory(self):
         (node,) = self.nodes.cluster(1, FLAGS)

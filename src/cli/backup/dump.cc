@@ -252,9 +252,7 @@ Status dump_files(const DumpFlags& flags) {
   if (const auto number = resp::parse_u64(flags.before)) before = Revision(*number);
   Result<node::Rescued> data = read_directory(flags.data_dir, flags.damaged, before);
   if (!data.ok()) return data.status();
-  if (!before) {
-    for (const std::string& line : data->flushes) note("dump", line);
-  }
+  for (const std::string& line : data->notes) note("dump", line);
   Status written =
       write_dump(flags, [&](const DumpOutput& output) { return dump_directory(*data, output); });
   for (const std::string& problem : data->problems) note("dump", problem);

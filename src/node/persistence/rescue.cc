@@ -146,6 +146,7 @@ class CautiousReplay {
   std::set<NodeId> heard_;           // the origins with a record since the last gap
 };
 
+// Of very many, only the largest are listed.
 std::vector<std::string> describe_flushes(std::vector<machine::Flush> flushes) {
   constexpr size_t kListedMax = 100;
   const size_t all = flushes.size();
@@ -177,6 +178,7 @@ class Rescue {
     if (Status status = reader_.open(suffix_.empty()); !status.ok()) return status;
     store_ = std::make_unique<store::Store>(reader_.manifest().identity.member.value);
     if (reader_.manifest().snapshot != 0) read_snapshot();
+    first_ = std::max(last_, LogIndex(1));
     reader_.read_log([this](const disk::Entry& entry, bool follows_damage) {
       if (!is_too_new_ && !has_reached_end()) read_entry(entry, follows_damage);
     });
@@ -189,7 +191,13 @@ class Rescue {
     if (Status status = check_end(); !status.ok()) return status;
     Rescued rescued{.stamps = machine_->stamps(), .cluster_time = machine_->elapsed()};
     rescued.problems = problems();
-    rescued.flushes = describe_flushes(std::move(flushes_));
+    if (!before_) {
+      rescued.notes = describe_flushes(std::move(flushes_));
+    } else if (last_ > std::max(reader_.committed(), first_)) {
+      rescued.notes.emplace_back(
+          "the files do not say whether the last of these writes were committed; that is certain "
+          "if this node has logged the flush. Otherwise use the directory of a node that has");
+    }
     machine_.reset();
     rescued.slot = std::make_unique<store::StoreSlot>(std::move(store_));
     return rescued;
@@ -350,6 +358,7 @@ class Rescue {
   std::unique_ptr<store::Store> store_;
   std::unique_ptr<machine::Machine> machine_;
   std::optional<CautiousReplay> cautious_;  // from the first loss on
+  LogIndex first_;                          // of the snapshot, or of the bootstrap
   LogIndex last_;
   Term term_;
   bool has_data_ = false;

@@ -29,12 +29,12 @@ struct Rescued {
   ElapsedMs cluster_time{0};  // of the last write
   // What is damaged and what is missing, a line each. Empty: the data is whole.
   std::vector<std::string> problems = {};
-  // A line for each flush that `before` can undo. Of very many, only the largest are listed.
-  std::vector<std::string> flushes = {};
+  // What else the operator should know, such as the flushes that `before` can undo.
+  std::vector<std::string> notes = {};
 };
 
 // `has_damaged_files`: `files` shows those named *.damaged, which have no manifest.
-// With `before`, which is not 0, the data has exactly the writes of lower revisions.
+// With `before`, which is not 0, the data has exactly the log's writes of lower revisions.
 //
 // Errors: kInvalid with a whole message, if no data is readable, it is of a newer version, or the
 // files do not have that state.
