@@ -46,12 +46,14 @@ OWN_COMMANDS = """
     OBJECT FREQ {k} | OBJECT IDLETIME {k}"""
 # These name no key, so they may show an expired one (docs/reference/differences.md#expiry).
 WITHOUT_A_KEY = """
-    RAM.RANGE - + | RAM.COUNT - + | RAM.DUMP START | RAM.DUMP NEXT | RAM.CHANGES k 0 | RAM.WATCH k
+    RAM.RANGE - + | RAM.COUNT - + | RAM.DUMP START | RAM.CHANGES k 0 | RAM.WATCH k
     MONITOR | SUBSCRIBE c | PSUBSCRIBE c* | SSUBSCRIBE c | AUTH app old | HELLO 2 AUTH app old
     RAM.READS stale; AUTH app old | RAM.READS stale; SUBSCRIBE c | RAM.READS stale; RAM.WATCH k"""
 # These read no key and no message. A node without a lease judges them by the users that it knows.
 NOT_READS = re.compile(r"ram\.(status|members|digest|tables|unwatch)$|[ps]?unsubscribe$|pubsub\b"
                        r"|s?publish$|cluster\||function\||lolwut$")
+# So it does with this, which continues a snapshot that RAM.DUMP START was allowed to take.
+CONTINUATIONS = {"ram.dump|next"}
 DENIED = re.compile("NOPERM|NOAUTH|WRONGPASS|EXECABORT")
 
 
@@ -220,7 +222,8 @@ class Redis(Cluster):
         used = {name for _, _, text in redis_ways() for words in self.words(text.lower(), "k")
                 for name in (words[0], "|".join(words[:2]))}
         reads = {name for name, flags in table.items() if {b"readonly", b"pubsub"} & set(flags)}
-        self.assertEqual({name for name in reads - used if not NOT_READS.match(name)}, set())
+        self.assertEqual({name for name in reads - used if not NOT_READS.match(name)},
+                         CONTINUATIONS)
         self.assertEqual(command_cases.commands_without_a_case(table), set())
 
     def test_an_expired_key_is_like_an_absent_one(self):
