@@ -63,7 +63,7 @@ struct Observation {
 };
 
 // Each is empty, or describes a violation.
-struct Verdict {
+struct ModelResult {
   std::string old_value;
   std::string late_invalidation;
   std::string needless_wait;
@@ -248,7 +248,7 @@ class TrackingModelTest : public FrontTest {
     }
   }
 
-  Verdict run(uint64_t seed) {
+  ModelResult run(uint64_t seed) {
     Random random(seed);
     FrontOptions options;
     options.keys_per_turn = 2;
