@@ -66,8 +66,9 @@ struct Absent {
 constexpr Absent kAbsent[] = {
     {" save appendonly appendfsync appendfilename appenddirname dbfilename rdbcompression "
      "rdbchecksum ",
-     "remove it: with data-dir, ram syncs every write and takes snapshots by itself; back up with "
-     "ram dump"},
+     "remove it, and set data-dir to keep the data on disk: ram then syncs every write and takes "
+     "snapshots by itself; back up with ram dump"},
+    {" renamecommand ", "remove it, and deny the command with ACL SETUSER, as in -flushall"},
     {" daemonize pidfile supervised ", "ram runs in the foreground, so remove it"},
     {" unixsocket unixsocketperm unixsocketgroup ",
      "ram has no Unix sockets, so remove it, and connect to the loopback address, 127.0.0.1:6379"},

@@ -47,6 +47,17 @@ class CheckConfig(Case):
         self.assertEqual(nodes.run("serve", *self.data_dir("new"), "--check-config")[0], 0)
         self.assertFalse((self.nodes.directory / "new").exists())
 
+    def test_its_advice_keeps_the_safeguards_of_a_redis_conf(self):
+        file = self.nodes.directory / "redis.conf"
+        for line, advice in (("appendonly yes", "set data-dir"),
+                             ('rename-command FLUSHALL ""', "ACL SETUSER, as in -flushall")):
+            file.write_text(line + "\n")
+            self.assertIn(advice, nodes.run("serve", "--config", str(file), "--check-config")[2])
+        node = self.nodes.add("n1", *nodes.free_ports(2), (), self.data_dir("n1")).start().wait_ok()
+        node.ask("ACL", "SETUSER", "default", "-flushall")
+        with self.assertRaisesRegex(resp.Error, "NOPERM"):
+            node.ask("FLUSHALL")
+
     def test_it_finds_what_a_start_would(self):
         file = self.nodes.directory / "file"
         file.write_text("max_memory = '1GiB'\n")
