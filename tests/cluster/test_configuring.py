@@ -55,7 +55,7 @@ class CheckConfig(Case):
             self.assertIn(advice, nodes.run("serve", "--config", str(file), "--check-config")[2])
         node = self.nodes.add("n1", *nodes.free_ports(2), (), self.data_dir("n1")).start().wait_ok()
         node.ask("ACL", "SETUSER", "default", "-flushall")
-        with self.assertRaisesRegex(resp.Error, "NOPERM"):
+        with self.assertRaisesRegex(resp.CommandError, "NOPERM"):
             node.ask("FLUSHALL")
 
     def test_it_finds_what_a_start_would(self):
