@@ -25,7 +25,10 @@ constexpr Failure kFailures[] = {
     {"LOADING", "kJoining", "no",
      "the node is loading its data, is not part of a cluster yet, or is stopping",
      "retry later, or on another node"},
-    {"TRYAGAIN", "kOverloaded", "no", "a queue is full", "retry after a pause"},
+    {"TRYAGAIN", "kOverloaded", "no",
+     "a queue is full, or [other clients hold the "
+     "memory](../operating/plan.md#clients-that-wait-for-memory)",
+     "retry after a pause"},
     {"TRYAGAIN", "kUnavailable", "no",
      "an [optimistic "
      "transaction](../programming/transactions.md#optimistic-transactions-and-conflicts) kept "
@@ -52,7 +55,9 @@ constexpr ProtocolError kProtocolErrors[] = {
     {"CROSSSLOT",
      "the node has `--shard`, and the keys of the request are in different hash slots"},
     {"DENIED", "the node has no password, so it serves only its own machine, at 127.0.0.1 or ::1"},
-    {"EXECABORT", "a command was refused between `MULTI` and `EXEC`"},
+    {"EXECABORT",
+     "a command was refused between `MULTI` and `EXEC`, or a large transaction stayed unfinished "
+     "while its memory was needed"},
     {"GONE",
      "a watch position is too old for this node, or from another cluster; try other nodes, or "
      "watch "
