@@ -22,7 +22,7 @@ all() ->
      a_value_that_finds_no_room_is_freed, only_one_call_waits_in_vain_for_a_cluster,
      a_fill_never_waits_for_its_own_process, a_result_that_is_too_large_is_returned,
      a_fill_is_part_of_a_transaction, telemetry_gets_each_event, the_shell_has_documentation,
-     a_prebuilt_nif_needs_its_checksum].
+     a_prebuilt_nif_needs_its_checksum, tokens_from_the_clock_rise_across_a_restart].
 
 init_per_testcase(_, Config) ->
     logger:set_primary_config(level, none),
@@ -55,6 +55,24 @@ a_waiter_that_dies_or_times_out_leaves_the_queue(_) ->
     end),
     ?assertEqual([2, 4], lists:sort([next_message(), next_message()])),
     eventually(fun() -> {sys:get_state(ram_turns), ets:tab2list(ram_claims)} =:= {#{}, []} end).
+
+tokens_from_the_clock_rise_across_a_restart(_) ->
+    Token = fun() ->
+        ok = ram:stop(),
+        ok = ram:start(),
+        ram:with_lock(lock, fun(Given) -> Given end)
+    end,
+    ?assert(Token() < 100),
+    ok = application:set_env(ram, revisions_from_clock, true),
+    try
+        First = Token(),
+        ?assert(First > 1 bsl 32, First),
+        Second = erlang:system_time(second),
+        eventually(fun() -> erlang:system_time(second) > Second end),
+        ?assert(Token() > First)
+    after
+        application:unset_env(ram, revisions_from_clock)
+    end.
 
 a_queued_waiter_learns_that_there_is_no_cluster(_) ->
     ok = ram:stop(),
