@@ -552,7 +552,7 @@ TEST_F(Commands, Ram) {
 TEST_F(Commands, RamMembersHasAllFieldsOfTheContract) {
   ask("HELLO 3");
   const std::string members = ask("RAM.MEMBERS");
-  EXPECT_EQ(members.substr(0, 9), "*2\r\n%29\r\n");
+  EXPECT_EQ(members.substr(0, 9), "*2\r\n%30\r\n");
   for (const char* field : {"name",         "id",
                             "address",      "client",
                             "role",         "state",
@@ -570,7 +570,7 @@ TEST_F(Commands, RamMembersHasAllFieldsOfTheContract) {
     EXPECT_NE(members.find("\n" + encoded), std::string::npos) << field;
   }
   // n1 is a voter and up, n2 wants to be let in.
-  const std::string second = members.substr(members.find("%29", 9));
+  const std::string second = members.substr(members.find("%30", 9));
   EXPECT_NE(members.find("$4\r\nrole\r\n$5\r\nvoter\r\n$5\r\nstate\r\n$2\r\nup\r\n"),
             std::string::npos);
   EXPECT_NE(second.find("$4\r\nrole\r\n$7\r\njoining\r\n$5\r\nstate\r\n$7\r\njoining\r\n"),

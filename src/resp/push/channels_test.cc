@@ -75,6 +75,7 @@ TEST_F(ChannelsTest, PublishStandsInTransactions) {
 }
 
 TEST_F(ChannelsTest, NoMessageComesBeforeTheReplyOfExec) {
+  fake_node().lease = true;  // or SUBSCRIBE would first wait for the current users
   one.type("MULTI\r\nSUBSCRIBE a\r\nRAM.STATUS\r\nEXEC\r\n");
   front_->turn();
   front_->turn();

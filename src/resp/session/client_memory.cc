@@ -37,6 +37,7 @@ ClientMemory::Need ClientMemory::review(Duration patience) {
     need.to_overdraw = std::max(need.to_overdraw, beyond);
     need.from_pool += account->wanted_ - std::min(account->wanted_, account->granted());
   }
+  need.from_pool -= std::min(need.from_pool, bounds_.pool - std::min(bounds_.pool, pooled()));
   if (now - lent_at_ >= kGrantOverdueAfter) need.to_borrow = unlent_;
   return need;
 }

@@ -104,7 +104,7 @@ TEST_F(ClientMemoryTest, ALineIsRefusedOnlyIfItStandsStill) {
   clock_.pass(seconds(2));
   first.note_pace(/*has_moved=*/true, /*is_slow=*/true);
   clock_.pass(seconds(2));
-  EXPECT_EQ(memory_.review(seconds(3)).from_pool, 300U);
+  EXPECT_EQ(memory_.review(seconds(3)).from_pool, 200U) << "beyond what the pool has left";
   EXPECT_TRUE(waits(next));
   clock_.pass(seconds(2));
   memory_.review(seconds(3));
