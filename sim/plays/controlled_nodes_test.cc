@@ -230,6 +230,7 @@ void start_behind(Script& s, size_t count, const std::vector<std::string>& addre
 
 std::vector<std::string> addresses_of(Script& s, size_t count) {
   std::vector<std::string> addresses;
+  addresses.reserve(count);
   for (size_t i = 0; i < count; ++i) addresses.push_back(s.at(i).address());
   return addresses;
 }

@@ -80,7 +80,8 @@ class Holders(unittest.TestCase):
         with contextlib.ExitStack() as crowd:
             for _ in range(16):
                 crowd.enter_context(self.bed.open(self.node)).sendall(b"GET large\r\n" * 32)
-            self.wait_for("mem_unread_replies", 2 * MIB, ROOM // 8)
+            # They ask for 512 MiB. The windows allow 256, and each has a grant for one reply.
+            self.wait_for("mem_unread_replies", 2 * MIB, (256 + 16 * 3) * MIB)
         self.wait_for("mem_unread_replies", 0, MIB // 2)
 
 

@@ -110,7 +110,7 @@ class Service(unittest.TestCase):
         self.assertTrue(sizes_with({"nh"}))
         self.assertEqual(sizes_with(set()), [])
         node.ask("SET", "large", "x" * (8 << 20))
-        self.assertTrue(sizes_with({"hg"}))
+        self.assertEqual(sizes_with({"hg"}), [], "an idle node would grow by that advice")
 
     def test_reload_rereads_the_files_and_warns_of_a_password_that_is_a_comment(self):
         passwords = self.nodes.directory / "passwords"

@@ -63,7 +63,7 @@ class Json(WithData):
     def test_lists_tables_and_keys_by_prefix(self):
         self.assertEqual([(decoded(table["name"]), table["keys"], table["expires"])
                           for table in self.get()[1]["tables"]],
-                         [(b"<u>many", 1000, 0), (b"0", 9, 1)])
+                         [(b"0", 9, 1), (b"<u>many", 1000, 0)])  # by memory
         self.assertEqual(len(self.keys(table="<u>many")), 1000)
         self.assertEqual(self.keys(table="<u>many", prefix="k:12"),
                          {b"k:12%d" % i for i in range(10)})
@@ -174,7 +174,7 @@ class Page(WithData):
         self.look("<u>many", "tables")
         self.assertEqual(page.run("return [...document.querySelectorAll('td:first-child')]"
                                   ".map((cell) => cell.innerText)"),
-                         ["<u>many", "0", "sorted (ordered)"])
+                         ["0", "<u>many", "sorted (ordered)"])
         self.click("<u>many")
         page.wait_for("#summary", "so far")
         page.run("prefix.value = 'k:12'; prefix.form.requestSubmit()")

@@ -166,7 +166,8 @@ class Page(unittest.TestCase):
             if node is not follower:
                 node.kill()
         page.wait_for("#headline", "Down: no quorum; voters")
-        page.wait_for("#reasons code", "ram recover")
+        page.wait_for("#reasons code", "ram dump --stale")
+        page.wait_for("#reasons", "ram recover")
         self.save("no-quorum")
 
 

@@ -30,9 +30,9 @@ constexpr size_t kPipelineBytesMax = size_t{1} << 30U;
 // Nobody knows whether a blocked writer's further requests or their replies are smaller, so both
 // may grow.
 size_t Connection::output_bytes_max() const {
-  const size_t most = std::min(front_.memory().window(), front_.options().output_bytes_max);
-  if (is_unauthenticated_) return std::min(most, connection_input::kUnauthenticatedBytesMax);
-  return std::max(most, stretch_ / 2);
+  const size_t most = is_unauthenticated_ ? connection_input::kUnauthenticatedBytesMax
+                                          : std::max(front_.memory().window(), stretch_ / 2);
+  return std::min(most, front_.options().output_bytes_max);
 }
 
 size_t Connection::unparsed_bytes_max(bool is_stalled) const {

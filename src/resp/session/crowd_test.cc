@@ -394,6 +394,7 @@ class SeededCrowd : public Crowd, public testing::WithParamInterface<uint64_t> {
   // The counter shows that each write runs once, and in order.
   Member make_member(const std::string& key) {
     Member member{.client = &deaf("")};
+    const std::string exec = request({"EXEC"});
     int counter = 0;
     for (int i = 0; i < 6; ++i) {
       const std::string text(random_.below(2) == 0 ? kLarge : 20 * kKiB,
@@ -413,11 +414,11 @@ class SeededCrowd : public Crowd, public testing::WithParamInterface<uint64_t> {
           member.replies += bulk(text) + count;
           break;
         case 2:
-          member.requests += request({"MULTI"}) + incr + get + request({"EXEC"});
+          member.requests += request({"MULTI"}).append(incr).append(get).append(exec);
           member.replies += "+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n" + count + bulk(text);
           break;
         default:
-          member.requests += request({"MULTI"}) + get + request({"EXEC"}) + incr;
+          member.requests += request({"MULTI"}).append(get).append(exec).append(incr);
           member.replies += "+OK\r\n+QUEUED\r\n*1\r\n" + bulk(text) + count;
       }
     }
