@@ -45,7 +45,7 @@ foreach(part IN ITEMS
   ram_cluster_test(${part})
 endforeach()
 ram_cluster_test(controlled)
-ram_cluster_test(dns LABELS more)
+ram_cluster_test(dns LABELS long)
 ram_cluster_test(watchdog)
 ram_cluster_test(host_flags)
 ram_cluster_test(shell)
@@ -120,9 +120,12 @@ ram_cluster_test(crowds_long FILE crowds CASES Generated LABELS long TIMEOUT 330
                  ENVIRONMENT RAM_CROWDS=3-100)
 # Other tests would starve the clients, which then look stalled.
 set_tests_properties(cluster_crowds cluster_crowds_long PROPERTIES RUN_SERIAL ON)
-ram_cluster_test(whole_pipelines LABELS more)
-ram_cluster_test(whole_pipelines_long FILE whole_pipelines LABELS long
-                 ENVIRONMENT RAM_PIPELINE_GETS=1000000)
+# Debian's Python has redis-py.
+ram_script_test(NAME cluster_whole_pipelines LABELS process more TIMEOUT 600
+  COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_whole_pipelines.py)
+ram_script_test(NAME cluster_whole_pipelines_long LABELS process long TIMEOUT 600
+  COMMAND env RAM_PIPELINE_GETS=1000000
+          python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_whole_pipelines.py)
 ram_cluster_test(resize LABELS more)
 ram_cluster_test(shard_balance LABELS more)
 ram_cluster_test(endurance LABELS long)
