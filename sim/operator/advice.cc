@@ -148,7 +148,10 @@ bool Advice::act(Place& place, const HealthReason& reason) {
 
 // The text says what the node waits for.
 bool Advice::help_to_join(Place& place, const std::string& text) {
-  if (mentions(text, "in use")) return stop_copies() || empty_other_clusters();
+  // A name or an address is in use, and not the survivor's data.
+  if (mentions(text, "in use") && !mentions(text, "data that is in use")) {
+    return stop_copies() || empty_other_clusters();
+  }
   if (mentions(text, "--no-bootstrap") && mount_volume(place)) return true;
   if (mentions(text, "--max-memory")) return correct_memory_options();
   if (mentions(text, "room in")) return enlarge_disks();
