@@ -75,10 +75,9 @@ class Crowd : public FrontTest {
   // For what scripts do on their threads.
   template <class Holds>
   bool eventually(Holds holds) {
-    const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(60);
-    for (settle(); !holds() && std::chrono::steady_clock::now() < deadline; settle()) {
-      std::this_thread::yield();
-    }
+    using Time = std::chrono::steady_clock;  // tidy: clock: only ends a test that has failed
+    const Time::time_point deadline = Time::now() + std::chrono::seconds(60);
+    for (settle(); !holds() && Time::now() < deadline; settle()) std::this_thread::yield();
     return holds();
   }
   uint64_t waiting() { return front_->report().clients_waiting_for_memory; }
