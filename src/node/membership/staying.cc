@@ -17,12 +17,16 @@ void Staying::on_announcement(Instant now, NodeId member) {
   known.last = now;
 }
 
-// Followers do not otherwise hear each other.
+// Followers do not otherwise hear each other. A probe is never relayed: only direct messages count
+// as heard, and two followers that answer each other through a third would keep doing so.
 void Staying::probe() {
   if (node_.options().stay_max <= Duration::zero()) return;
   const StatusReport question{StatusReport::Kind::kProbe, node_.replica().term(), {}};
   for (const consensus::Server& server : node_.replica().latest().servers) {
-    if (server.id != node_.id()) node_.peers().post_to(server.id, question);
+    const std::string address = node_.peers().address_of(server.id);
+    if (server.id != node_.id() && !address.empty()) {
+      node_.peers().post(address, server.id, question);
+    }
   }
 }
 
