@@ -118,8 +118,10 @@ void Inbound::add(std::unique_ptr<Stream> stream) {
   };
   connection.stream->start(std::move(events), {.limits_handshake = false},
                            options_.security != nullptr ? options_.security->accept() : nullptr);
-  connection.patience.start(options_.hello_timeout, [this, weak] {
+  const Duration timeout = handshake_timeout_.at(loop_.now(), options_.hello_timeout);
+  connection.patience.start(timeout, [this, weak] {
     const Handle self = weak.lock();
+    handshake_timeout_.note_expiry(loop_.now(), options_.hello_timeout);
     close(*self, "it sent no hello in time");
   });
 }

@@ -31,6 +31,7 @@
 #include "base/limits.h"
 #include "base/log.h"
 #include "net/address.h"
+#include "net/handshake_timeout.h"
 #include "net/hello.h"
 #include "net/listener.h"
 #include "net/peer_security.h"
@@ -53,7 +54,7 @@ struct PeerInfo {
 
 struct InboundOptions {
   NodeId self;
-  Duration hello_timeout = std::chrono::seconds(2);
+  Duration hello_timeout = std::chrono::seconds(2);  // at first: see handshake_timeout.h
   // Zero: only the kernel notices that a peer is gone without a word, after hours.
   Duration dead_after = Duration::zero();
   size_t links_max = kPeerLinksMax;
@@ -142,6 +143,7 @@ class Inbound {
   Log& log_;
   StrangerLog strangers_log_;
   Rejection rejection_;
+  HandshakeTimeout handshake_timeout_;
   InboundOptions options_;
   const std::shared_ptr<const InboundEvents> events_;  // shared: outlive us if they destroy us
   std::unique_ptr<Listener> listener_;

@@ -180,6 +180,20 @@ TEST_F(InboundTest, ClosesWhoDoesNotSayHelloInTime) {
   EXPECT_EQ(log.count("it sent no hello in time"), 1U) << log.all();
 }
 
+TEST_F(InboundTest, AcceptsAPeerThatAlwaysSaysHelloLate) {
+  open({.self = kBob, .hello_timeout = 50ms});
+  std::unique_ptr<RawPeer> peer;
+  Timer delay(loop);
+  ASSERT_TRUE(until([&] {
+    loop.wake();
+    if (peer == nullptr || !peer->receive()) {
+      peer = connect();
+      delay.start(150ms, [&] { peer->send(hello_of(kAlice)); });
+    }
+    return !ups.empty();
+  }));
+}
+
 TEST_F(InboundTest, AHealthCheckLeavesNoLine) {
   open();
   for (int i = 0; i < 100; ++i) {

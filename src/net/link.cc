@@ -113,7 +113,8 @@ void Link::connect(const std::vector<Endpoint>& to) {
 void Link::greet() {
   state_ = State::kGreeting;
   greeted_ = false;
-  timer_.start(options_.connect_timeout, [this] {
+  timer_.start(handshake_timeout_.at(loop_.now(), options_.connect_timeout), [this] {
+    handshake_timeout_.note_expiry(loop_.now(), options_.connect_timeout);
     attempt_failed(greeted_ ? "it does not answer our hello" : "it does not answer");
   });
   answer_reader_ = FrameReader(kHelloBytesMax);

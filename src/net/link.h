@@ -45,6 +45,7 @@
 #include "net/address.h"
 #include "net/dialler.h"
 #include "net/frame.h"
+#include "net/handshake_timeout.h"
 #include "net/hello.h"
 #include "net/loop.h"
 #include "net/peer_security.h"
@@ -65,7 +66,7 @@ struct Shortcut {
 struct LinkOptions {
   Address to;
   Hello self;  // with the lane of this link
-  // For an IP address to connect, and then for the peer to answer.
+  // For an IP address to connect, and then for the peer to answer (handshake_timeout.h).
   Duration connect_timeout = std::chrono::seconds(1);
   // Between the starts of two attempts: doubles from the first to the second, with jitter.
   Duration retry_min = std::chrono::milliseconds(50);
@@ -185,6 +186,7 @@ class Link {
   NodeId peer_;
 
   Timer timer_;  // ends a wait, or a step of an attempt that takes too long
+  HandshakeTimeout handshake_timeout_;
   Instant attempt_started_ = Instant::min();
   Instant up_since_ = Instant::min();
   Duration delay_;

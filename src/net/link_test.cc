@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "net/handshake_timeout.h"
 #include "net/inbound.h"
 #include "net/testing/test_support.h"
 
@@ -175,6 +176,39 @@ TEST_F(LinkTest, GivesUpOnAPeerThatDoesNotAnswerAndTriesAgain) {
   EXPECT_EQ(link->trouble(), "it does not answer");
   EXPECT_EQ(log.count("it does not answer; trying again"), 1U) << log.all();
   EXPECT_EQ(ups, 0);
+}
+
+TEST_F(LinkTest, ReachesAPeerThatAlwaysAnswersLate) {
+  RawListener listener;
+  LinkOptions with = options(listener.address());
+  with.connect_timeout = 50ms;
+  const auto link = dial(with);
+  std::unique_ptr<RawPeer> peer;
+  Timer delay(loop);
+  ASSERT_TRUE(until([&] {
+    if (auto next = listener.accept()) {
+      peer = std::move(next);
+      delay.start(3 * with.connect_timeout, [&] {
+        peer->send(std::string(preamble()) +
+                   frame_bytes(FrameKind::kAnswer, encode(HelloAnswer{.source = kBob})));
+      });
+    }
+    return link->up();
+  }));
+}
+
+TEST(HandshakeTimeout, DoublesUpToALimitAndThenReturnsToNormal) {
+  HandshakeTimeout timeout;
+  Instant now = Instant() + 1h;
+  for (const Duration expected : {1s, 2s, 4s, 8s, 8s}) {
+    EXPECT_EQ(timeout.at(now, 1s), expected);
+    now += expected;
+    timeout.note_expiry(now, 1s);
+  }
+  now += 1min;
+  EXPECT_EQ(timeout.at(now, 1s), 1s);
+  timeout.note_expiry(now, 1s);
+  EXPECT_EQ(timeout.at(now, 1s), 2s);
 }
 
 TEST_F(LinkTest, SaysThatThePeerIsOfAnotherVersion) {
