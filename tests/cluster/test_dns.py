@@ -2,11 +2,13 @@
 namespace, because the address from which it connects matters."""
 
 import signal
+import subprocess
 import sys
 import unittest
 
 import netns
 import nodes
+import shards
 import test_names
 from test_durable_votes import ask
 
@@ -93,6 +95,24 @@ class WithoutDns(Pods):
         publish({i: self.places[i] for i in (1, 2)})
         first.wait_logged(f"(?s){name_of(3)}:7379 resolves now.*(?<!\\): )cannot resolve n3")
         self.assertNotIn("DNS", first.status()["waiting_for"])
+
+
+class NewShard(unittest.TestCase):
+    def test_a_split_waits_for_the_name_of_a_new_copy(self):
+        publish({})
+        deployment = self.enterContext(shards.Deployment(1)).start("a")
+        [copy] = deployment.add_shard("b", parent="a")
+        copy.kill()
+        copy.told("--advertise-client", f"{name_of(2)}:{copy.client_port}").start()
+        split = ("shard", "split", "b", "--nodes", "1", shards.address_of(deployment["a"][0]))
+        code, _, said = nodes.run(*split, "--timeout", "8s")  # tidy: timing: to see it wait
+        self.assertEqual(code, 1)
+        self.assertRegex(said, f"timed out after 8s: .*cannot resolve {name_of(2)}")
+        with subprocess.Popen([nodes.BINARY, *split], stderr=subprocess.PIPE, text=True,
+                              stdout=subprocess.DEVNULL, env=nodes.ENVIRONMENT) as command:
+            self.assertIn("waiting: ", command.stderr.readline())
+            HOSTS.write([("127.0.0.1", name_of(2))])
+            self.assertEqual(command.wait(nodes.PATIENCE), 0)
 
 
 class CheckBeforeBootstrap(Pods):

@@ -22,6 +22,8 @@ namespace {
 
 // A copy that has just died is still listed as ready for a moment.
 constexpr std::chrono::seconds kCopyPatience{3};
+// DNS caches keep a missing or an old answer for the name of a copy that has just started.
+constexpr std::chrono::seconds kCopyNamePatience{60};
 constexpr std::chrono::seconds kCopyTimeout{5};
 
 // Empty if the node does not say.
@@ -56,7 +58,9 @@ class CopyCheck {
         continue;
       }
       if (const Status why = client.ask_node(copy.client).status(); !why.ok()) {
-        return unreachable(copy, why, timeouts.patience(kCopyPatience));
+        const bool nothing_answers = reason_of(why) == Reason::kNone;
+        return unreachable(copy, why,
+                           timeouts.patience(nothing_answers ? kCopyNamePatience : kCopyPatience));
       }
       const std::string own = setting_at(client, copy.client, kEvictionPolicySetting);
       if (own.empty() || policy.empty() || own == policy) continue;
