@@ -132,7 +132,8 @@ class Admin:
         yield
         self.settle()
         self.wait_for_write()
-        pause, _ = max(self.writer.pauses(start))
+        pause, paused_at = max(self.writer.pauses(start))
+        self.site.note(f"the longest pause, of {pause:.1f} s, began at {time_of_day(paused_at)}")
         self.results.append((name, time.monotonic() - start, pause))
         self.writer.check()
         assert may_stop or pause < OUTAGE_SECONDS, f"{name}: no write for {pause:.1f} s"
@@ -140,6 +141,10 @@ class Admin:
 
 def block(containing, page="operating/kubernetes.md"):
     return marks.fenced(ROOT / "docs" / page, containing)
+
+
+def time_of_day(monotonic):
+    return time.strftime("%T", time.localtime(time.time() - time.monotonic() + monotonic))
 
 
 def upgrade(values):

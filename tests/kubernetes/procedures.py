@@ -3,6 +3,7 @@
 import base64
 import contextlib
 import http.client
+import re
 import signal
 import ssl
 import time
@@ -231,7 +232,7 @@ def slow_dns(admin):
     site.name_server.send_signal(signal.SIGCONT)
 
 
-@scenario()
+@scenario(dns_seconds=30)
 def shards(admin):
     admin.install("options.redis-cluster=true")
     with admin.step("become a shard, and split"):
@@ -260,7 +261,9 @@ def released_shards(admin):
     admin.start_writer()
     split = block("s/SHARD/b/g")
     with admin.step("split, with the released manifests"):
-        admin.type(f"image={RELEASED}\n" + split.replace("deploy/", "../released/"))
+        # The released `ram shard split` does not wait for the new pods' names to resolve.
+        released = re.sub(r"(.* shard split .*)", r"until \1; do sleep 1; done", split)
+        admin.type(f"image={RELEASED}\n" + released.replace("deploy/", "../released/"))
     with admin.step("apply the new manifests and image"):
         admin.type("kubectl apply -f deploy/kubernetes.yaml\n" + split.splitlines()[2])
 

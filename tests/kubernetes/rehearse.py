@@ -85,7 +85,7 @@ def main():
     parser.add_argument("--jobs", type=int, default=5, help="how many scenarios run at once")
     parser.add_argument("--application", type=pathlib.Path, default=ROOT / "build/beam/ram",
                         help="the built Erlang application")
-    options = parser.parse_args()
+    options = parser.parse_intermixed_args()
     scenarios = {}
     for name in options.names or [*procedures.SCENARIOS, *(f"seed-{seed}" for seed in SEEDS)]:
         if name.startswith("seed-") and name[5:].isdecimal():

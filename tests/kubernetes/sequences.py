@@ -15,7 +15,7 @@ import math
 import random
 import time
 
-from admin import OUTAGE_SECONDS, upgrade
+from admin import OUTAGE_SECONDS, time_of_day, upgrade
 from control_plane import wait_until
 
 MACHINES = 6
@@ -151,8 +151,7 @@ class Sequence:
                    if run.ready_at < at < run.doomed_at and pod.machine.was_on(at)]
         if any(abs(lost_at - at) < 2 for lost_at in self._machines_lost_at):
             return f"an outage of {seconds:.0f} s: a machine was lost while another pod was down"
-        clock = time.strftime("%T", time.localtime(time.time() - time.monotonic() + at))
-        assert not serving, f"an outage of {seconds:.0f} s began at {clock}"
+        assert not serving, f"an outage of {seconds:.0f} s began at {time_of_day(at)}"
         return f"an outage of {seconds:.0f} s: all pods that served were told to stop"
 
     def run(self):

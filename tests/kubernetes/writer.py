@@ -88,12 +88,18 @@ class Writer:
         while not time.sleep(0.1) and address in self._ready():
             number = next(self._numbers)
             key = f"{TAGS[number % 2]}{number}"
-            with contextlib.suppress(OSError):
+            began = time.monotonic()
+            try:
                 for write in self.written[-1:]:
                     if client.call("EXISTS", write[1]) != "1":
                         self._missed.append(write)
                 if client.call("SET", key, "1") == "OK":
                     self.written.append((time.monotonic(), key))
+                outcome = "OK"
+            except OSError as error:
+                outcome = error
+            if (seconds := time.monotonic() - began) > 1:
+                self._site.note(f"a request at {address} took {seconds:.1f} s: {outcome}")
         client.close()
 
     def stop(self):
