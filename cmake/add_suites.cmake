@@ -1,5 +1,5 @@
 # Included by ctest: adds a test for each suite of a GoogleTest program. ram_test() sets `name`,
-# `program`, `emulator`, `timeout` and `environment`.
+# `program`, `emulator`, `timeout`, `labels` and `environment`.
 
 execute_process(COMMAND ${emulator} "${program}" --gtest_list_tests
                 OUTPUT_VARIABLE listing RESULT_VARIABLE result ERROR_QUIET)
@@ -7,7 +7,7 @@ string(REGEX MATCHALL "\n[A-Za-z0-9_/]+[.]" suites "\n${listing}")
 if(NOT result EQUAL 0 OR NOT suites)
   # Not built, or broken: a test that fails.
   add_test(${name}.not_built ${emulator} "${program}" --gtest_list_tests)
-  set_tests_properties(${name}.not_built PROPERTIES LABELS quick FAIL_REGULAR_EXPRESSION ".*"
+  set_tests_properties(${name}.not_built PROPERTIES LABELS "${labels}" FAIL_REGULAR_EXPRESSION ".*"
                        REQUIRED_FILES "${program}")
   return()
 endif()
@@ -16,6 +16,6 @@ foreach(suite IN LISTS suites)
   string(REGEX REPLACE "[\n.]" "" suite "${suite}")
   add_test(${name}.${suite} ${emulator} "${program}" --gtest_brief=1 "--gtest_filter=${suite}.*")
   set_tests_properties(${name}.${suite} PROPERTIES
-                       LABELS quick TIMEOUT ${timeout} ENVIRONMENT "${environment}"
+                       LABELS "${labels}" TIMEOUT ${timeout} ENVIRONMENT "${environment}"
                        REQUIRED_FILES "${program}" WORKING_DIRECTORY "${CMAKE_CURRENT_LIST_DIR}/..")
 endforeach()

@@ -13,6 +13,9 @@ if(RAM_TESTS)
   add_custom_target(unit_tests)
   add_custom_target(fuzz_replays)
   add_dependencies(unit_tests fuzz_replays)
+  # The parts of `all` and of unit_tests that ./test and ./test quick need.
+  add_custom_target(core_tests)
+  add_custom_target(core_unit_tests)
 
   # Test code is not optimised, so that it compiles sooner. The code under test is.
   add_library(ram_test_flags INTERFACE)
@@ -74,18 +77,41 @@ function(ram_keep_tests_with_threads sources_name depends)
   set(${sources_name} "${kept}" PARENT_SCOPE)
 endfunction()
 
+# Adds the programs of `directory` and below to core_tests and core_unit_tests, except those that
+# only `./test checks` runs.
+function(ram_add_core_programs directory)
+  get_target_property(units unit_tests MANUALLY_ADDED_DEPENDENCIES)
+  get_directory_property(targets DIRECTORY "${directory}" BUILDSYSTEM_TARGETS)
+  foreach(target IN LISTS targets)
+    get_target_property(type ${target} TYPE)
+    get_target_property(is_excluded ${target} EXCLUDE_FROM_ALL)
+    get_target_property(is_more ${target} RAM_MORE)
+    if(type MATCHES "EXECUTABLE|MODULE_LIBRARY" AND NOT is_excluded AND NOT is_more)
+      add_dependencies(core_tests ${target})
+      if(target IN_LIST units)
+        add_dependencies(core_unit_tests ${target})
+      endif()
+    endif()
+  endforeach()
+  get_directory_property(below DIRECTORY "${directory}" SUBDIRECTORIES)
+  list(REMOVE_ITEM below "${PROJECT_SOURCE_DIR}/fuzz" "${PROJECT_SOURCE_DIR}/tests/cost")
+  foreach(each IN LISTS below)
+    ram_add_core_programs("${each}")
+  endforeach()
+endfunction()
+
 # ---- ram_test ----
 #
 #   ram_test(NAME store SOURCES hash_index_test.cc table_test.cc [DEPENDS store] [THIRD_PARTY x]
-#            [OPTIMISED readers_test.cc] [TIMEOUT seconds] [SLOW_IF_SANITIZED])
+#            [OPTIMISED readers_test.cc] [TIMEOUT seconds] [SLOW_IF_SANITIZED] [MORE])
 #
 # The GoogleTest program of a folder, <NAME>_test. Each suite is a ctest entry, <NAME>.<Suite>, with
 # the label `quick`. It runs in the root of the tree (RAM_SOURCE_DIR), where it finds golden files.
 # OPTIMISED names more sources, compiled like the product: those whose threads race through inline
 # code, or that would run for long. With SLOW_IF_SANITIZED, a sanitized build leaves the program out
-# of the target unit_tests.
+# of the target unit_tests. MORE leaves it to `./test checks`.
 function(ram_test)
-  cmake_parse_arguments(PARSE_ARGV 0 arg "SLOW_IF_SANITIZED" "NAME;TIMEOUT"
+  cmake_parse_arguments(PARSE_ARGV 0 arg "SLOW_IF_SANITIZED;MORE" "NAME;TIMEOUT"
                         "SOURCES;OPTIMISED;DEPENDS;THIRD_PARTY")
   ram_no_leftovers(ram_test "${arg_UNPARSED_ARGUMENTS}")
   if(RAM_SANITIZE MATCHES "thread")
@@ -117,6 +143,12 @@ function(ram_test)
     add_dependencies(unit_tests ${target})
   endif()
 
+  set(labels quick)
+  if(arg_MORE)
+    list(APPEND labels more)
+    set_target_properties(${target} PROPERTIES RAM_MORE ON)
+  endif()
+
   # ctest asks the program for its suites when it starts, so that none can be forgotten.
   ram_test_timeout(timeout "${arg_TIMEOUT}")
   set(script "${CMAKE_CURRENT_BINARY_DIR}/${target}_suites.cmake")
@@ -125,6 +157,7 @@ set(name [[${arg_NAME}]])
 set(program [[$<TARGET_FILE:${target}>]])
 set(emulator [[${CMAKE_CROSSCOMPILING_EMULATOR}]])
 set(timeout ${timeout})
+set(labels ${labels})
 set(environment [[${ram_sanitizer_environment}]])
 include([[${PROJECT_SOURCE_DIR}/cmake/add_suites.cmake]])
 ")
@@ -171,10 +204,10 @@ endfunction()
 #
 # SOURCES define LLVMFuzzerTestOneInput. With RAM_FUZZ it is a libFuzzer program. Otherwise a small
 # driver replays CORPUS and then RUNS inputs mutated from it, the same ones each time, as a ctest
-# entry: so every run of the tests exercises every decoder.
+# entry: so every run of CI exercises every decoder.
 function(ram_fuzz)
   cmake_parse_arguments(PARSE_ARGV 0 arg "" "NAME;CORPUS;RUNS;BYTES_MAX;TIMEOUT"
-                        "SOURCES;DEPENDS;THIRD_PARTY;LABELS")
+                        "SOURCES;DEPENDS;THIRD_PARTY")
   ram_no_leftovers(ram_fuzz "${arg_UNPARSED_ARGUMENTS}")
   if(NOT RAM_FUZZ AND (NOT RAM_TESTS OR RAM_SANITIZE MATCHES "thread"))
     return()
@@ -198,7 +231,7 @@ function(ram_fuzz)
     target_link_options(${arg_NAME} PRIVATE ${ram_test_link_options})
     add_test(NAME ${arg_NAME}
              COMMAND ${arg_NAME} --runs ${arg_RUNS} --bytes-max ${arg_BYTES_MAX} ${corpus})
-    ram_test_properties(${arg_NAME} "${arg_LABELS}" "${arg_TIMEOUT}" ${arg_NAME})
+    ram_test_properties(${arg_NAME} "quick;more" "${arg_TIMEOUT}" ${arg_NAME})
   endif()
   ram_target_basics(${arg_NAME})
   ram_link(${arg_NAME} PRIVATE "${arg_DEPENDS}" "${arg_THIRD_PARTY}")

@@ -36,5 +36,5 @@ ram_fuzz(NAME fuzz_data_directory
 if(TARGET fuzz_frame AND NOT RAM_FUZZ)
   add_test(NAME fuzz_frame_long_inputs
            COMMAND fuzz_frame --bytes-max 50000 ${CMAKE_CURRENT_SOURCE_DIR}/corpus/frame)
-  ram_test_properties(fuzz_frame_long_inputs quick "" fuzz_frame)
+  ram_test_properties(fuzz_frame_long_inputs "quick;more" "" fuzz_frame)
 endif()

@@ -46,6 +46,17 @@ def read_table(text: str) -> list[Bug]:
     return bugs
 
 
+def bugs_that_tests_catch() -> set[str]:
+    rows = "".join(path.read_text() for path in MUTATE.parent.glob("caught_by/*.txt"))
+    return set(re.findall(r"(?m)^([^#\s]+) +\w+_test ", rows))
+
+
+def choose(table: list[Bug], names: list[str], caught_by_tests: set[str]) -> list[Bug]:
+    """`rare` leaves out the bugs that a test catches too, as a search for their seeds is slow."""
+    return [bug for bug in table if bug.name in names
+            or (bug.kind in names and not (bug.kind == "rare" and bug.name in caught_by_tests))]
+
+
 def first_failure(program: str, flags: tuple[str, ...], seeds: range) -> tuple[int, str] | None:
     """The first of `seeds` that fails, and its message."""
     done = subprocess.run([program, "--from", str(seeds.start), "--count", str(len(seeds)), *flags,
@@ -122,7 +133,7 @@ def main() -> int:
     table = read_table(TABLE.read_text())
     if unknown := set(args.names) - {bug.name for bug in table} - set(SEEDS_MAX):
         parser.error(f"{TABLE.name} has no bug {', '.join(sorted(unknown))}")
-    bugs = [bug for bug in table if bug.name in args.names or bug.kind in args.names]
+    bugs = choose(table, args.names, bugs_that_tests_catch())
     failed = 0
     with concurrent.futures.ThreadPoolExecutor(args.jobs) as pool:
         results = pool.map(lambda bug: catch(args.sim, bug), bugs)

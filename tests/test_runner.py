@@ -76,6 +76,12 @@ class InjectedBugs(unittest.TestCase):
     def test_a_seed_that_fails_anyway_does_not_count(self):
         self.assertIsNone(self.caught_by({7: "a stale read"}, {7: "a stale read"}))
 
+    def test_a_rare_bug_that_a_test_catches_runs_only_by_its_name(self):
+        table = injected_bugs.read_table("= stale\na rare 1\nb rare 1\nc common 1\n")
+        for names, chosen in [(["rare"], "b"), (["common"], "c"), (["a", "rare"], "ab")]:
+            bugs = injected_bugs.choose(table, names, caught_by_tests={"a", "c"})
+            self.assertEqual("".join(bug.name for bug in bugs), chosen)
+
     def test_both_builds_must_pass_with_the_same_trace(self):
         for mutated, ordinary, code in [("a", "a", 0), ("a", "b", 1), (None, None, 1)]:
             hashes = {"mutated": mutated, "ordinary": ordinary}
@@ -129,6 +135,25 @@ class Passes(unittest.TestCase):
     def test_a_commit_during_a_step_does_not_count_as_tested(self):
         self.commit("model/a.cc")
         self.assertRegex(passes.record(self.root, "models", "HEAD~"), "^not recorded")
+
+    def test_a_new_version_number_changes_no_input(self):
+        def release(version, more=""):
+            (self.root / "CMakeLists.txt").write_text(f"project(ram VERSION {version})\n")
+            (self.root / "src/version.h").write_text(f'"{version}"; // was 1.2.3\n{more}')
+            self.commit()
+
+        release("1.2.3")
+        passes.record(self.root, "clusters", "HEAD")
+        release("1.3.0")
+        self.assertEqual(self.skipped(), ["models", "clusters"])
+        release("1.3.0", "// and more\n")
+        self.assertEqual(self.skipped(), ["models"])
+
+    def test_a_deleted_file_and_a_new_mode_are_changes(self):
+        (self.root / "src/node/b.cc").chmod(0o755)
+        self.assertEqual(self.skipped(), ["models"])
+        (self.root / "model/a.cc").unlink()
+        self.assertEqual(self.skipped(), [])
 
     def test_a_commit_that_this_clone_lacks_is_no_pass(self):
         (self.root / passes.RECORD).write_text("models 0123456789ab\n")

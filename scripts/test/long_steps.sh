@@ -1,21 +1,22 @@
 # Sourced by ./test: the steps of `./test long`. Each can run alone.
 
-# Name, budget in minutes on two fast cores after .ci/run, and purpose. The steps from `model` on
-# have few inputs (passes.py), so most releases skip them.
+# Name, budget in minutes on two fast cores after .ci/run, and purpose. The steps up to `plain`
+# depend on all sources; passes.py has the inputs of the others.
 long_table='
-lint-all     20  clang-tidy over all new files, changed or not
-bugs         10  a copy of src/ with injected bugs, which seeds and tests must catch (sim/mutants)
-asan-units   15  the unit tests under the address and undefined-behaviour sanitizers
 tsan         20  thread sanitizer: unit tests that have threads, and protocol tests
 many-seeds   35  the simulator: 110 s of seeds in each of its modes
-rare-bugs    10  the injected bugs that need many seeds
 sanitizers   20  more seeds, and the slow tests, under ASan and TSan
-variants     10  each protocol suite with the disks and I/O threads that ./test leaves out
+variants     10  each protocol suite with the disks and I/O threads that CI leaves out
 protocol     40  generated commands, client libraries, job queues, a migration of a million keys
-clusters     50  real clusters under faults, and upgrades from the older releases
+clusters     50  real clusters under faults
+plain        25  every source and header compiled alone; names in the unity builds of tests
+lint-all     20  clang-tidy over all new files, changed or not
+bugs         10  a copy of src/ with injected bugs, which seeds and tests must catch (sim/mutants)
+rare-bugs    10  the injected bugs that need many seeds
+asan-units   15  the unit tests under the address and undefined-behaviour sanitizers
+upgrades     20  upgrades from the older releases
 stability    10  elections and local reads on saturated cores, and over 20 ms links
 endurance    65  a durable cluster stays within its memory bound for an hour, and leaks nothing
-plain        25  every source and header compiled alone; names in the unity builds of tests
 debian13      8  GCC 14, in a Debian 13 root
 macos         4  the library and the NIF compile for macOS
 clang         4  the server, built with clang
@@ -84,6 +85,10 @@ tests_of_replies+='sentinel|shard_features|functions|events|'
 tests_of_replies+='field_expiry|redis_cluster|redis_cluster_failover|clients)_3_threads$'
 tests_of_replies+='|^http_monitoring_3_threads$'
 
+run_server_under_tsan() {
+  run_ctest tsan -L io-threads -j "$jobs" -E "$tests_of_large_data|$tests_of_replies"
+}
+
 # No seeds: a simulated cluster is one thread.
 step_tsan() {
   local one_thread='^(store.Store(Steps|Model|Tables|Ends|Ceiling)?|disk.Crashes|'
@@ -91,7 +96,7 @@ step_tsan() {
   one_thread+='resp.(Parser|RdbPayload|TrackingModelTest))$'
   if build_preset tsan unit_tests ram; then
     run_ctest tsan -LE 'long|process' -E "$one_thread" -j "$jobs"
-    run_ctest tsan -L io-threads -j "$jobs" -E "$tests_of_large_data|$tests_of_replies"
+    run_server_under_tsan
   fi
   end
 }
@@ -138,10 +143,14 @@ step_variants() {
   end
 }
 
-step_protocol() {
-  # None of these packages starts a daemon.
+# None of these packages starts a daemon.
+install_queue_libraries() {
   run_command scripts/install_packages --also ruby-sidekiq --also python3-celery --also celery \
     --also python3-rq
+}
+
+step_protocol() {
+  install_queue_libraries
   if build_preset release all ram_nif ram_step_timer; then
     run_ctest release -L long -LE variants -E '^cluster_' -j "$jobs"
     grep '^longest step' build/release/Testing/Temporary/LastTest.log || true
@@ -149,8 +158,16 @@ step_protocol() {
   end
 }
 
+tests_of_upgrades='^cluster_(upgrade.*|.*_0_[0-9]+)$'
+
 step_clusters() {
-  build_preset release && run_ctest release -L long -R '^cluster_' -j "$jobs"
+  build_preset release &&
+    run_ctest release -L long -R '^cluster_' -E "$tests_of_upgrades" -j "$jobs"
+  end
+}
+
+step_upgrades() {
+  build_preset release && run_ctest release -L long -R "$tests_of_upgrades" -j "$jobs"
   end
 }
 

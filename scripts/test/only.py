@@ -40,13 +40,17 @@ def without_layout(entry: Entry, build: pathlib.Path) -> Entry:
     return Entry(entry.name, entry.command, entry.properties | properties)
 
 
+def with_fixtures(chosen: list[Entry], entries: list[Entry]) -> list[Entry]:
+    fixtures = {each for run in chosen for each in run.properties.get("FIXTURES_REQUIRED", [])}
+    return chosen + [entry for entry in entries
+                     if fixtures.intersection(entry.properties.get("FIXTURES_SETUP", []))]
+
+
 def select(wanted: list[str], root: pathlib.Path, build: pathlib.Path) -> list[Entry]:
     """The tests with these names, and the setup that they require."""
     entries = read_entries(build)
     chosen = [run for name in wanted for run in names.resolve(name, entries, root, build)]
-    fixtures = {each for run in chosen for each in run.properties.get("FIXTURES_REQUIRED", [])}
-    chosen += [entry for entry in entries
-               if fixtures.intersection(entry.properties.get("FIXTURES_SETUP", []))]
+    chosen = with_fixtures(chosen, entries)
     return [run if run.has_label("cost") else without_layout(run, build)
             for run in {run.name: run for run in chosen}.values()]
 

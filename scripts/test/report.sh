@@ -49,7 +49,8 @@ end() {
   ((failures == 0)) || mark="FAILED: $failures failed; passed:"
   read_cpu_time
   printf '%-9s %s %s, %d s, CPU %d s\n' "$step" "$mark" "$said" $((SECONDS - step_start)) "$cpu"
-  awk -v step="$step" '$1 == step { print "          budget " 60 * $2 " s" }' <<<"${long_table:-}"
+  awk -v step="$step" '$1 == step { print "          budget " 60 * $2 " s"; exit }' \
+    <<<"${budgets:-}"
   # A user who is not root skips many tests.
   if is_long_step "$step" && ((failures == 0 && tests + all_seeds > 0 && EUID == 0)); then
     printf '          %s\n' "$(scripts/test/passes.py record "$step" --at "$step_commit")"

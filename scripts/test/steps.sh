@@ -8,23 +8,26 @@ step_tidy() {
 
 step_build() {
   local targets=(all ram_nif)
-  [[ $mode != quick ]] || targets=(unit_tests ram-sim)
+  ! $is_core || targets=(core_tests ram_nif)
+  ! $is_core || [[ $mode != quick ]] || targets=(core_unit_tests ram-sim)
   ! build_preset release "${targets[@]}" || tests_passed=1
   end builds
 }
 
 step_unit() {
-  build_preset release unit_tests && run_ctest release -LE 'long|process' -j $((2 * jobs))
+  local target=unit_tests left_out='long|process'
+  ! $is_core || target=core_unit_tests left_out+='|more|cost'
+  build_preset release $target && run_ctest release -LE "$left_out" -j $((2 * jobs))
   end
 }
 
 # The arguments are ctest's. These tests wait more than they compute.
 run_process_tests() {
-  build_preset release all ram_nif && run_ctest release -L process -j $((3 * jobs)) "$@"
+  run_ctest release -L process -j $((3 * jobs)) "$@"
 }
 
 step_process() {
-  run_process_tests -LE 'long|more'
+  build_preset release core_tests ram_nif && run_process_tests -LE 'long|more|cost'
   end
 }
 
@@ -78,9 +81,21 @@ step_seeds() {
   end
 }
 
+# No other step runs beside this one, because busy cores change the counts of system calls.
+step_more_units() {
+  if build_preset release all ram_nif; then
+    run_ctest release -L 'more|cost' -LE 'long|process' -j $((2 * jobs))
+    run_process_tests -L cost -LE long
+  fi
+  end
+}
+
 step_more() {
   run_command python3 -B tests/cluster/released.py
-  run_process_tests -L more -LE long && run_seed_modes 20 50
+  if build_preset release all ram_nif; then
+    run_process_tests -L more -LE 'long|cost'
+    run_seed_modes 20 50
+  fi
   end
 }
 

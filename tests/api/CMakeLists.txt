@@ -41,18 +41,18 @@ check_cxx_source_compiles([[
 if(RAM_HAS_OTHER_LIBRARIES AND NOT CMAKE_CROSSCOMPILING)
   pkg_check_modules(ram_pc_protobuf REQUIRED QUIET IMPORTED_TARGET protobuf)
   ram_test(NAME other_libraries SOURCES asio_test.cc serializers_test.cc
-           DEPENDS api THIRD_PARTY PkgConfig::ram_pc_protobuf)
+           DEPENDS api THIRD_PARTY PkgConfig::ram_pc_protobuf MORE)
   # Debian 12's Asio does not detect clang's coroutines.
   target_compile_definitions(other_libraries_test PRIVATE
     $<$<CXX_COMPILER_ID:Clang>:ASIO_HAS_CO_AWAIT>)
-  ram_test(NAME boost_asio SOURCES boost_asio_test.cc DEPENDS api)
+  ram_test(NAME boost_asio SOURCES boost_asio_test.cc DEPENDS api MORE)
   ram_script_test(NAME api_mistakes NEEDS LABELS process more TIMEOUT 300
     COMMAND ${test_interface} Mistakes)
   ram_script_test(NAME api_other_toolchains NEEDS ram_library LABELS process long TIMEOUT 1200
     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/other_toolchains ${PROJECT_BINARY_DIR})
 else()
   unset(RAM_HAS_OTHER_LIBRARIES CACHE)  # to look again after they are installed
-  ram_script_test(NAME api_other_libraries NEEDS
+  ram_script_test(NAME api_other_libraries NEEDS LABELS process more
     COMMAND ${CMAKE_COMMAND} -E echo "SKIPPED: needs Asio, Boost, nlohmann-json and protobuf")
 endif()
 

@@ -153,6 +153,14 @@ ram_cluster_test(mistakes_0_5 FILE mistakes CASES WithReleaseMemoryOptions WithR
 ram_cluster_test(shard_tools_0_4 FILE shard_tools CASES WithRelease04 LABELS long TIMEOUT 3300)
 ram_cluster_test(security_0_1 FILE security CASES WithRelease LABELS long TIMEOUT 3300
                  ENVIRONMENT RAM_RELEASED=0.1.0)
+# These take half a minute or more. `systemd` needs that package.
+foreach(part IN ITEMS
+    bad_disks blocking controlled disk_recovery disk_upkeep dump durable_votes full_disks hand_off
+    identity leaving light_catch_up light_info light_peak light_rest load memory mistakes misuse
+    names operating restore security shard_backups shard_contact shard_moves shard_tools_Restores
+    splits systemd)
+  set_property(TEST cluster_${part} APPEND PROPERTY LABELS more)
+endforeach()
 
 # ram_long_cluster_test(PART MINUTES ...), for `./test long`; the logs have figures.
 #

@@ -23,7 +23,7 @@ endfunction()
 #
 # test_PART.py, or test_FILE.py, in four variants: on memory-only and on durable nodes, with one I/O
 # thread and with three. The suites take turns in the order of these calls: one variant of each runs
-# in `./test`, and the others have the labels `long` and `variants`.
+# in CI, and the others have the labels `long` and `variants`.
 #
 # The label `io-threads` selects what runs under the thread sanitizer: the memory-only variant with
 # three threads. NO_TSAN is for a suite that would take too long there.
@@ -56,19 +56,22 @@ function(ram_resp_test part)
 endfunction()
 
 ram_resp_test(large_results CASES Results LABELS more NO_TSAN)
-ram_resp_test(every_write CASES Short NO_TSAN)
+ram_resp_test(every_write CASES Short LABELS more NO_TSAN)
 ram_resp_test(differential CASES Differential)
-ram_resp_test(redis_cluster CASES Protocol Members)
-ram_resp_test(generated CASES Generated)
+ram_resp_test(redis_cluster CASES Protocol Members LABELS more)
+ram_resp_test(generated CASES Generated LABELS more)
 ram_resp_test(generated_newer FILE generated LABELS more ENVIRONMENT RAM_SEEDS=2
   CASES Redis8.test_all_families Redis8.test_streams Redis8.test_field_ttls Redis8.test_sorted_sets
         Redis8.test_geo Redis8.test_increx Valkey9.test_all_families Valkey9.test_streams
         Valkey9.test_field_ttls Valkey9.test_geo)
-ram_resp_test(redis_cluster_failover FILE redis_cluster CASES LeaderFaults)
+ram_resp_test(redis_cluster_failover FILE redis_cluster CASES LeaderFaults LABELS more)
 ram_resp_test(shard_features CASES Split Memory)
 ram_resp_test(differential_newer FILE differential CASES Redis8 Valkey9 LABELS more)
 ram_resp_test(field_expiry FILE field_ttls CASES Expiry)
 ram_resp_test(field_ttls CASES Alone Redis8 Valkey9)
+foreach(part IN ITEMS import ioredis sentinel tracking)
+  set(labels_of_${part} more)
+endforeach()
 foreach(part IN ITEMS access
                       lists sets clients compact_forms
                       hashes scripts deadlines events
@@ -78,7 +81,7 @@ foreach(part IN ITEMS access
                       geo monitor rdb_export watches
                       admin newer_commands stream_deletions roles
                       ioredis sentinel)
-  ram_resp_test(${part})
+  ram_resp_test(${part} LABELS ${labels_of_${part}})
 endforeach()
 ram_resp_test(changes CASES Changes)
 ram_resp_entry(changes_crowd changes CASES Crowd)
@@ -107,7 +110,10 @@ ram_resp_entry(follow_successors follow_failover CASES Replicas)
 ram_resp_entry(follow_advice follow_failover CASES LeftBehind Advice)
 ram_resp_entry(follow_stream follow_stream)
 ram_resp_entry(follow_cluster follow_cluster CASES UnderWrites Refusals BesideValkey)
-# These mostly wait. They start first, while the simulator's seeds use the cores.
+set_property(TEST resp_follow resp_follow_cluster resp_follow_cut_over resp_follow_replicas
+                  resp_follow_resuming resp_follow_sentinel resp_follow_source resp_follow_states
+                  resp_follow_stream resp_follow_successors APPEND PROPERTY LABELS more)
+# These mostly wait. They start first, while the linters use the cores.
 set_tests_properties(resp_follow_resuming resp_follow_source resp_follow_states resp_follow_replicas
                      resp_follow_sentinel resp_follow_successors PROPERTIES COST 100)
 ram_resp_entry(follow_cluster_long follow_cluster

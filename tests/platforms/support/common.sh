@@ -59,12 +59,13 @@ debian_mirror() {
       END { exit !found }'
 }
 
-# Builds the server, the library, the simulator and the unit tests in $work/build, with warnings as
-# errors. The arguments are CMake's.
+# Builds the server, the library, and the tests of the layers that depend on the platform, in
+# $work/build, with warnings as errors. The arguments are CMake's.
 build() {
   configure "$@"
   step 'build'
-  cmake --build "$work/build" -j "$jobs" --target ram ram_library ram-sim unit_tests -- -k 0
+  cmake --build "$work/build" -j "$jobs" --target ram ram_library {base,store,value,disk}_test \
+    -- -k 0
 }
 
 configure() {
@@ -80,19 +81,13 @@ leave_out() {
   printf 'SKIPPED IN PART: %s: %s\n' "$1" "$2"
 }
 
-# Runs the unit tests, $1 simulator seeds for each cluster size, and three nodes. The other
-# arguments are an emulator's command line. Every part runs, even if an earlier one failed.
+# Runs those unit tests, and three nodes, even if the first fail. The arguments are an emulator's
+# command line.
 check() {
-  local seeds=$1 nodes failed=()
-  shift
+  local failed=()
   step 'unit tests'
-  ctest --test-dir "$work/build" -LE 'process|long' -E "$left_out" -j "$jobs" \
+  ctest --test-dir "$work/build" -R '^(base|store|value|disk)[.]' -E "$left_out" -j "$jobs" \
     --output-on-failure --no-tests=error || failed+=('unit tests')
-  for nodes in 3 5; do
-    step "simulator, $nodes nodes"
-    "$@" "$work/build/ram-sim" --from 1 --count "$seeds" --nodes $nodes --seconds 10 \
-      --jobs "$jobs" || failed+=("simulator with $nodes nodes")
-  done
   step 'three nodes'
   {
     echo '#!/usr/bin/env bash'

@@ -7,8 +7,8 @@ cd /ram
 work=/ram/build
 
 step 'packages'
-need_packages libgtest-dev libgmock-dev git # tests/test_runner.py makes a repository
+need_packages libgtest-dev libgmock-dev
 g++ --version
 [[ $(g++ -dumpversion) == 14 ]] || fail 'this is not GCC 14'
 build
-check 20
+check

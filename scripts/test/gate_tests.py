@@ -1,0 +1,72 @@
+#!/usr/bin/python3
+"""Chooses the long tests of `./test release`, and cuts their rounds.
+
+    gate_tests.py PART BUILD FOLDER    writes the tests of PART into FOLDER, for ctest
+"""
+
+import pathlib
+import re
+import sys
+
+import only
+from names import Entry
+
+# For each part: a pattern for the names of long tests, and what their rounds are divided by. The
+# first pattern that matches counts, and None leaves the test to `./test long`.
+PARTS: dict[str, dict[str, int | None]] = {
+    "clusters": {
+        r"cluster_(upgrade.*|.*_0_\d+)": None,
+        r"cluster_big_state": 1,
+        r"cluster_light_peak_long": 1,
+        r"cluster_.*": 4,
+    },
+    "protocol": {
+        r"resp_every_write_long": 1,
+        r"queues_.*": 1,
+        r"beam_.*_(SUITE|long)": 1,
+        r"resp_(generated.*|round_trip)_long": 10,
+        r"resp_ioredis_failovers_long": 10,
+    },
+}
+# The variables that say how often or how long a test repeats. RAM_CROWDS is a range of seeds.
+ROUNDS = re.compile(r"(RAM_(?:\w+_ROUNDS|\w+_SECONDS|SEEDS|FAILOVERS|SPLIT_KILLS|HAND_OFFS)="
+                    r"|RAM_CROWDS=\d+-)(\d+)")
+
+
+def with_fewer_rounds(entry: Entry, divisor: int) -> Entry:
+    def cut(words: list[str]) -> list[str]:
+        return [f"{found[1]}{-(-int(found[2]) // divisor)}" if (found := ROUNDS.fullmatch(word))
+                else word for word in words]
+
+    environment = cut(entry.properties.get("ENVIRONMENT", []))
+    return Entry(entry.name, cut(entry.command), entry.properties | {"ENVIRONMENT": environment})
+
+
+def choose(entries: list[Entry], divisors: dict[str, int | None]) -> list[Entry]:
+    """Exits if a pattern matches nothing, so that a renamed test cannot leave the gate unseen."""
+    chosen = []
+    unused = set(divisors)
+    for entry in entries:
+        pattern = next((each for each in divisors if re.fullmatch(each, entry.name)), None)
+        if pattern is None or not entry.has_label("long"):
+            continue
+        unused.discard(pattern)
+        if divisor := divisors[pattern]:
+            chosen.append(with_fewer_rounds(entry, divisor))
+    if unused:
+        sys.exit(f"gate_tests.py: no long test matches {' or '.join(sorted(unused))}")
+    return only.with_fixtures(chosen, entries)
+
+
+def main(arguments: list[str]) -> int:
+    match arguments:
+        case [part, build, folder] if part in PARTS:
+            only.write(choose(only.read_entries(only.ROOT / build), PARTS[part]),
+                       pathlib.Path(folder))
+            return 0
+    print(__doc__, file=sys.stderr)
+    return 2
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))
