@@ -2,7 +2,8 @@
 """Rewrites the server with BOLT, so that the code which requests run is contiguous.
 
 Between unhurried requests, that code leaves the processor's caches; packed, it loads faster. The
-profile comes from three instrumented nodes on loopback, and is not stored.
+profile comes from three instrumented nodes on loopback, and is not stored. BOLT treats code that
+they have not run as cold, so they get lone requests, pipelines, job scripts and concurrent clients.
 
 On success, BINARY is the rewritten server and BINARY-plain is the linker's output. Otherwise BINARY
 is unchanged, there is no BINARY-plain, and a note says why. The exit code is 0 in both cases.
@@ -12,9 +13,9 @@ import argparse
 import contextlib
 import hashlib
 import io
+import itertools
 import os
 import re
-import shlex
 import signal
 import socket
 import struct
@@ -31,9 +32,46 @@ PROFILE_SECONDS_MAX = 30  # for writing one profile
 ROUNDS = 25  # at each node
 PAUSE_SECONDS = 0.001  # lets the nodes fall asleep between requests
 PIPELINE_DEPTH = 16
+CROWD_CLIENTS = 6  # at each node
+CROWD_ROUNDS = 48
+CROWD_SECONDS_MAX = 10  # a busy machine gets fewer rounds
 ENVIRONMENT: dict[str, str] = {}  # an inherited RAM_JOIN could name a real cluster
 
 SCRIPT = "redis.call('SET', KEYS[1], ARGV[1]) return redis.call('GET', KEYS[1])"
+
+# The life of a job, as the scripts of job queues have it: one adds it, and one takes and ends it.
+ADD_JOB = """local id = redis.call('INCR', 'job:id')
+local options = cmsgpack.unpack(cmsgpack.pack({attempts = 3, keep = false, tags = {'a', 'b'}}))
+local fields = {'data', ARGV[1], 'options', cjson.encode(options), 'created', 1.7e12 + id}
+for name, value in pairs(options) do
+  table.insert(fields, name) table.insert(fields, tostring(value) .. '')
+end
+redis.call('HMSET', 'job:' .. id, unpack(fields))
+if redis.call('HEXISTS', 'job:meta', 'paused') == 0 then redis.call('LPUSH', KEYS[1], id) end
+redis.call('ZADD', 'job:marker', 0, '0')
+redis.call('XADD', 'job:events', 'MAXLEN', '~', 200, '*', 'event', 'added', 'job', id)
+return id .. ''"""
+RUN_JOB = """redis.call('ZRANGEBYSCORE', 'job:delayed', 0, 4096 * 1.7e12, 'LIMIT', 0, 1000)
+local id = redis.call('RPOPLPUSH', KEYS[1], 'job:active')
+if not id then return {0, redis.call('ZPOPMIN', 'job:urgent')} end
+local job = 'job:' .. id
+redis.call('SET', job .. ':lock', ARGV[1], 'PX', 30000)
+redis.call('HINCRBY', job, 'started', 1)
+local found, all = redis.call('HMGET', job, 'options', 'parent'), redis.call('HGETALL', job)
+local attempts = type(found[1]) == 'string' and cjson.decode(string.sub(found[1], 1)).attempts
+if redis.call('EXISTS', job) == 1 and redis.call('SCARD', job .. ':children') == 0 then
+  redis.call('LREM', 'job:active', -1, id) redis.call('SREM', 'job:stalled', id)
+  redis.call('DEL', job, job .. ':lock')
+end
+redis.call('XTRIM', 'job:events', 'MAXLEN', '~', 200)
+return {all, tonumber(id), attempts, redis.call('LLEN', KEYS[1]), redis.call('ZCARD', 'job:urgent')}
+"""
+SCRIPTS = (SCRIPT, ADD_JOB, RUN_JOB)
+CALL_SCRIPT, CALL_ADD_JOB, CALL_RUN_JOB = (
+    f"EVALSHA {hashlib.sha1(script.encode()).hexdigest()} 1" for script in SCRIPTS)
+
+LONG = "x" * 100  # a few of these make a collection a tree
+RECORD = " ".join(f"field{number} {LONG}" for number in range(10))  # as in YCSB
 
 # One request on each line, or several that are sent together. # is the number of the round.
 REQUESTS = f"""\
@@ -70,9 +108,26 @@ WATCH b
 GET b
 MULTI; SET b #; INCR counter; EXEC
 EVAL "{SCRIPT}" 1 script #
-EVALSHA {hashlib.sha1(SCRIPT.encode()).hexdigest()} 1 script #
+{CALL_SCRIPT} script #
 EVAL "return tonumber(redis.call('GET', KEYS[1])) + 1" 1 script
-PING""".splitlines() + ["; ".join([request] * PIPELINE_DEPTH) for request in ("SET b #", "GET b")]
+{CALL_ADD_JOB} job:waiting #
+BZPOPMIN job:marker 1
+{CALL_RUN_JOB} job:waiting #; {CALL_RUN_JOB} job:waiting #
+HSET record:# {RECORD}
+HSET record:# field1 #{LONG}
+HGETALL record:#
+PING""".splitlines()
+
+# Each of these is sent as one pipeline. @ is the position in it.
+PIPELINES = ("SET b #", "GET b", f"HSET large:hash #.@ {LONG}", "HGET large:hash #.@",
+             f"SADD large:set #.@{LONG}", "ZADD large:ranks @# member:#.@",
+             f"RPUSH large:list {LONG}")
+REQUESTS += ["; ".join(request.replace("@", str(index)) for index in range(PIPELINE_DEPTH))
+             for request in PIPELINES]
+
+# Concurrent clients take turns with these, so that writes share commits and reads wait for writes.
+CROWD_REQUESTS = (f"HSET record:1 field2 #{LONG}", "HGETALL record:1", "SET key:1 #", "GET key:1",
+                  f"HSET record:2 field3 #{LONG}", "HGETALL record:3", "INCR counter")
 
 
 class GaveUp(Exception):
@@ -90,8 +145,14 @@ class Deadline:
         return seconds
 
 
+def words_of(request: str) -> list[str]:
+    """Double quotes enclose one word. shlex would take longer than the nodes do."""
+    return [quoted or bare for quoted, bare in re.findall(r'"([^"]*)"|(\S+)', request)]
+
+
 class Client:
     def __init__(self, stack: contextlib.ExitStack, port: int, deadline: Deadline) -> None:
+        self._deadline = deadline
         self._socket = stack.enter_context(
             socket.create_connection(("127.0.0.1", port), min(10, deadline.left())))
         self._replies = stack.enter_context(io.BufferedReader(self._socket.makefile("rb", 0)))
@@ -99,10 +160,11 @@ class Client:
     def send(self, *requests: str) -> None:
         self._socket.sendall("".join(
             f"*{len(words)}\r\n" + "".join(f"${len(word)}\r\n{word}\r\n" for word in words)
-            for words in map(shlex.split, requests)).encode())
+            for words in map(words_of, requests)).encode())
 
     def receive(self) -> bool:
         """Reads one reply. Returns False for an error reply."""
+        self._deadline.left()
         if not (line := self._replies.readline()):
             raise ConnectionResetError
         if line.startswith(b"$") and int(line[1:]) >= 0:
@@ -110,7 +172,12 @@ class Client:
         elif line.startswith(b"*"):
             for _ in range(int(line[1:])):
                 self.receive()
+        elif line.startswith(b"-"):
+            self.on_error(line)
         return not line.startswith(b"-")
+
+    def on_error(self, reply: bytes) -> None:
+        """An election causes errors, so the build ignores them. A test checks for other ones."""
 
     def ask(self, *requests: str) -> bool:
         time.sleep(PAUSE_SECONDS)
@@ -148,12 +215,39 @@ def play_round(port: int, number: int, deadline: Deadline) -> bool:
         client, subscriber, consumer = (Client(stack, port, deadline) for _ in range(3))
         if not (client.ask("SET ready yes") and subscriber.ask("SUBSCRIBE channel")):
             return False
+        client.ask(*(f'SCRIPT LOAD "{script}"' for script in SCRIPTS))
         successes = [client.ask(*line.replace("#", str(number)).split("; ")) for line in REQUESTS]
         consumer.send("BLPOP queue 1")
         client.ask("LPUSH queue job")
         consumer.receive()
         return sum(successes) > len(successes) / 2
     return False
+
+
+def play_crowd(ports: list[int], deadline: Deadline) -> int:
+    """Requires a round at each port. Returns the number of rounds that the crowd has finished.
+    The profile is useful without them, so a failure only ends this part."""
+    end = time.monotonic() + min(CROWD_SECONDS_MAX, deadline.left() / 10)
+    rounds = 0
+    with contextlib.suppress(ConnectionError, TimeoutError), contextlib.ExitStack() as stack:
+        crowd = [[Client(stack, port, deadline) for _ in range(CROWD_CLIENTS)] for port in ports]
+        while rounds < CROWD_ROUNDS and time.monotonic() < end:
+            everyone = list(itertools.chain(*crowd))
+            for turn, client in enumerate(everyone, start=rounds):
+                client.send(CROWD_REQUESTS[turn % len(CROWD_REQUESTS)].replace("#", str(rounds)))
+            for client in everyone:
+                client.receive()
+            # A job queue at one node: a blocked worker, and others whose scripts share a commit.
+            blocked, *others = crowd[rounds % len(crowd)]
+            blocked.ask("DEL job:marker")
+            blocked.send("BZPOPMIN job:marker 1")
+            time.sleep(PAUSE_SECONDS)
+            for client, call in zip(others, itertools.cycle((CALL_ADD_JOB, CALL_RUN_JOB))):
+                client.send(f"{call} job:waiting {rounds}")
+            for client in (*others, blocked):
+                client.receive()
+            rounds += 1
+    return rounds
 
 
 def kill_group(leader: int) -> None:
@@ -188,6 +282,7 @@ def train(instrumented: Path, deadline: Deadline) -> list[Path]:
                 rounds += 1
             else:
                 time.sleep(0.1)
+        play_crowd(ports[:3], deadline)
         # BOLT's child process writes the profile once its node is gone, and then closes the pipe.
         # It spins for ever if the node has died with a lock on the counters. That is rare while the
         # node is idle, so all are stopped before any can react to another's end.

@@ -45,6 +45,7 @@ foreach(part IN ITEMS
   ram_cluster_test(${part})
 endforeach()
 ram_cluster_test(controlled)
+ram_cluster_test(training LABELS more)
 ram_cluster_test(dns LABELS long)
 ram_cluster_test(watchdog)
 ram_cluster_test(host_flags)
