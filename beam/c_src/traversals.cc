@@ -66,6 +66,8 @@ class Chunk {
 
   // How many keys are worth reading at once.
   size_t step() const { return std::min(selection_.limit + ruled_out_, kScanStep); }
+  // How many it may need in all.
+  uint64_t keys_max() const { return selection_.filter.is_empty() ? selection_.limit : UINT64_MAX; }
 
   // A full chunk rules out nothing: it needs one more row, at whose key the next chunk starts.
   bool rules_out(std::string_view key, const View& value) {
@@ -228,6 +230,30 @@ Term fill_in_list_order(ErlNifEnv* env, const Moment& moment, std::string_view t
   return atoms.none;
 }
 
+Term key_or_none(ErlNifEnv* env, std::optional<std::string_view> key) {
+  return key ? make_binary(env, *key) : atoms.none;
+}
+
+// Runs a NIF with the arguments (Table, Place, Selection, Mode). `fill` returns the key at which
+// the chunk has ended, `none` at the end of its rows, or kNoTerm if the table is not ordered.
+template <Nif kNif, class Fill>
+Term read_chunk(ErlNifEnv* env, const char* name, const Term* arguments, Fill fill) {
+  const TableArgument argument(env, arguments[0]);
+  const std::string_view table = argument.name();
+  const PinnedNode node;
+  if (!node) return atoms.stopped;
+  if (arguments[3] == atoms.lease && !node->may_read_table(table)) return atoms.wait;
+  const Moment moment = node->moment();
+  if (const Term other = argument.redefinition(moment); other != kNoTerm) return other;
+  Chunk chunk(env, moment, table, get_selection(env, arguments[2]));
+  const Term last = fill(moment, table, chunk);
+  if (last == kNoTerm) {
+    return make_failure(env, Status::invalid("the table is no longer ordered: it was dropped"));
+  }
+  if (chunk.needs_dirty_scheduler()) return restart_dirty<kNif>(env, name, 4, arguments);
+  return chunk.finish(last);
+}
+
 }  // namespace
 
 Term scan(ErlNifEnv* env, const Term* arguments) {
@@ -253,61 +279,36 @@ Term scan(ErlNifEnv* env, const Term* arguments) {
 }
 
 Term range(ErlNifEnv* env, const Term* arguments) {
-  const TableArgument argument(env, arguments[0]);
-  const std::string_view table = argument.name();
   const std::span<const Term> wanted = get_tuple(env, arguments[1]);
   if (wanted.size() != 4) throw BadArgument();
-  Selection selection = get_selection(env, arguments[2]);
-  const RangeOptions options{
-      .direction = wanted[1] == atoms.forward ? Direction::kForward : Direction::kBackward,
-      .limit = selection.filter.is_empty() ? selection.limit : UINT64_MAX,
-      .keys_only = true};
-  const PinnedNode node;
-  if (!node) return atoms.stopped;
-  if (arguments[3] == atoms.lease && !node->may_read_table(table)) return atoms.wait;
-  const Moment moment = node->moment();
-  if (const Term other = argument.redefinition(moment); other != kNoTerm) return other;
-  RangeCursor cursor = moment.range(
-      table, KeyRange().from(get_bytes(env, wanted[2])).before(get_bytes(env, wanted[3])), options);
-  if (!cursor.status().ok()) {
-    return make_failure(env, Status::invalid("the table is no longer ordered: it was dropped"));
-  }
-  Chunk chunk(env, moment, table, std::move(selection));
-  const auto last = fill_in_key_order(moment, table, cursor, chunk);
-  if (chunk.needs_dirty_scheduler()) return restart_dirty<range>(env, "range", 4, arguments);
-  return chunk.finish(last ? make_binary(env, *last) : atoms.none);
+  const auto fill = [&](const Moment& moment, std::string_view table, Chunk& chunk) {
+    const RangeOptions options{
+        .direction = wanted[1] == atoms.forward ? Direction::kForward : Direction::kBackward,
+        .limit = chunk.keys_max(),
+        .keys_only = true};
+    RangeCursor cursor = moment.range(
+        table, KeyRange().from(get_bytes(env, wanted[2])).before(get_bytes(env, wanted[3])),
+        options);
+    if (!cursor.status().ok()) return kNoTerm;
+    return key_or_none(env, fill_in_key_order(moment, table, cursor, chunk));
+  };
+  return read_chunk<range>(env, "range", arguments, fill);
 }
 
 Term walk(ErlNifEnv* env, const Term* arguments) {
-  const TableArgument argument(env, arguments[0]);
-  const std::string_view table = argument.name();
   std::optional<std::string_view> after;
   if (arguments[1] != atoms.none) after = get_bytes(env, arguments[1]);
-  const PinnedNode node;
-  if (!node) return atoms.stopped;
-  if (arguments[3] == atoms.lease && !node->may_read_table(table)) return atoms.wait;
-  const Moment moment = node->moment();
-  if (const Term other = argument.redefinition(moment); other != kNoTerm) return other;
-  Chunk chunk(env, moment, table, get_selection(env, arguments[2]));
-  const auto last = fill_in_walk_order(moment, table, after, chunk);
-  if (chunk.needs_dirty_scheduler()) return restart_dirty<walk>(env, "walk", 4, arguments);
-  return chunk.finish(last ? make_binary(env, *last) : atoms.none);
+  const auto fill = [&](const Moment& moment, std::string_view table, Chunk& chunk) {
+    return key_or_none(env, fill_in_walk_order(moment, table, after, chunk));
+  };
+  return read_chunk<walk>(env, "walk", arguments, fill);
 }
 
 Term listed_rows(ErlNifEnv* env, const Term* arguments) {
-  const TableArgument argument(env, arguments[0]);
-  const std::string_view table = argument.name();
-  const PinnedNode node;
-  if (!node) return atoms.stopped;
-  if (arguments[3] == atoms.lease && !node->may_read_table(table)) return atoms.wait;
-  const Moment moment = node->moment();
-  if (const Term other = argument.redefinition(moment); other != kNoTerm) return other;
-  Chunk chunk(env, moment, table, get_selection(env, arguments[2]));
-  const Term last = fill_in_list_order(env, moment, table, arguments[1], chunk);
-  if (chunk.needs_dirty_scheduler()) {
-    return restart_dirty<listed_rows>(env, "listed_rows", 4, arguments);
-  }
-  return chunk.finish(last);
+  const auto fill = [&](const Moment& moment, std::string_view table, Chunk& chunk) {
+    return fill_in_list_order(env, moment, table, arguments[1], chunk);
+  };
+  return read_chunk<listed_rows>(env, "listed_rows", arguments, fill);
 }
 
 Term position(ErlNifEnv* env, const Term* arguments) {

@@ -66,6 +66,7 @@
 %%
 %% With `index', this VM keeps a secondary index of those positions: see {@link select/2}. It is
 %% built in the background, and lasts until the table is deleted. A further call adds positions.
+%% The position of the key raises `badarg'.
 %%
 %% Outside a transaction, it waits 10 s for a missing quorum before it raises. So a worker that
 %% calls it in `init' does not use up the restarts of its supervisor during an outage.
@@ -112,7 +113,8 @@ info(Table) ->
     end).
 
 %% @doc Returns one item of {@link info/1}, or `memory': the size of the encoded keys and objects in
-%% words, for which it reads the whole table. `fixed' and `safe_fixed' are `false'.
+%% words, for which it reads the whole table. `index' is the list of positions that this VM indexes.
+%% `fixed' and `safe_fixed' are `false'.
 -spec info(table(), atom()) -> term().
 info(Table, Item) ->
     ?ON(Table, case ram_ets_table:find(Table) of

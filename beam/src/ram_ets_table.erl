@@ -14,7 +14,10 @@
 -spec new(ram_ets:table(), [ram_ets:option()]) -> ram_ets:table().
 new(Table, Options) when is_atom(Table), length(Options) >= 0 ->
     {Type, At} = lists:foldl(fun option/2, {set, 1}, Options),
-    Indexed = [Position || {index, Positions} <- Options, Position <- Positions, Position =/= At],
+    Indexed = [Position || {index, Positions} <- Options, Position <- Positions],
+    lists:member(At, Indexed) andalso
+        ram_error:badarg("index names the position of the key, which needs no index; positions "
+                         "count from 1, as keypos does", At),
     Ensure = fun() -> ensure(Table, Type, At) end,
     ok = case ram_transaction:is_running() of
              true -> Ensure();
@@ -145,6 +148,7 @@ item(size, _, Options) ->
 item(memory, _, Options) ->
     Add = fun({Key, Value}, Bytes) -> Bytes + byte_size(Key) + byte_size(Value) end,
     ceil(sum(Add, Options) / erlang:system_info(wordsize));
+item(index, _, #options{table = Name}) -> ram_ets_indexes:positions(Name);
 item(named_table, _, _) -> true;
 item(protection, _, _) -> public;
 item(node, _, _) -> node();

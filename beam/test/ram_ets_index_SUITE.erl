@@ -48,7 +48,7 @@ groups_of_rows() ->
 
 %% Some calls follow a crash or a `delete_all_objects', and so meet no index or a new one.
 random_programs_answer_as_ets_does(_) ->
-    ram_test_ets:with_tables([{index, [1, 2, 3]}], fun() ->
+    ram_test_ets:with_tables([1, 2, 3], fun() ->
         Round = fun(N) ->
             await(model),
             [crash(model) || N rem 6 =:= 0],
@@ -63,7 +63,8 @@ random_programs_answer_as_ets_does(_) ->
 random_matches_agree_with_scans(_) ->
     [begin
          Objects = [ram_test_rows:object(At) || _ <- lists:seq(1, 300)],
-         true = ram_ets:insert(new(model, [Type, {keypos, At}, {index, [1, 2, 3]}]), Objects),
+         model = new(model, [Type, {keypos, At}, {index, [1, 2, 3] -- [At]}]),
+         true = ram_ets:insert(model, Objects),
          Object = fun() -> pick(Objects) end,
          Write = fun() ->
              Key = element(At, Object()),
@@ -202,7 +203,8 @@ a_reader_scans_if_the_index_lags(_) ->
 
 a_further_new_adds_positions(_) ->
     fill(new(wider, [{index, [2]}]), lists:seq(1, 100), 5),
-    [wider = new(wider, Options) || Options <- [[{index, [3]}], [], [{index, []}, {index, [1]}]]],
+    [wider = new(wider, Options) || Options <- [[{index, [3]}], [], [{index, []}]]],
+    ?assertEqual({[2, 3], []}, {ram_ets:info(wider, index), ram_ets:info(new(plain, []), index)}),
     check(wider, [{'_', 2, '_'}, {'_', '_', 5}]),
     Process = ram_test_index:process(wider),
     wider = new(wider, [{index, [2]}]),
@@ -269,4 +271,6 @@ a_damaged_bag_raises_as_in_a_scan(_) ->
 
 bad_positions_are_refused(_) ->
     [?assertError(badarg, new(refused, [{index, Bad}])) || Bad <- [2, [0], [name], [2 | 3], [2.0]]],
+    [?assertError(badarg, new(refused, OnKey))
+     || OnKey <- [[{index, [1]}], [{index, [3, 2]}, {keypos, 2}]]],
     ?assertEqual(undefined, ram_ets:info(refused)).

@@ -11,10 +11,11 @@
 with_tables(Test) ->
     with_tables([], Test).
 
-%% Only the table of ram_ets gets the options.
-with_tables(Options, Test) ->
+%% The table of ram_ets gets an index at each of the positions but that of its key.
+with_tables(Positions, Test) ->
     lists:foreach(
       fun({Type, KeyPosition}) ->
+          Options = [{index, Positions -- [KeyPosition]}],
           [model = Module:new(model, [named_table, public, Type, {keypos, KeyPosition} | More])
            || {Module, More} <- [{ets, []}, {ram_ets, Options}]],
           Test(),
