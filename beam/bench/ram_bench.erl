@@ -45,18 +45,27 @@ tables([Leader, Follower, _] = Vms, Rows) ->
     Reads = peer:call(map_get(peer, Follower), ram_bench_tables, reads, [Rows], infinity),
     [Print(Title, Times) || {Title, Times} <- Reads],
     Print("bytes of index for a row", call(Follower, ram_bench_tables, index_bytes, [Rows])),
-    [Print(Title ++ ", 30 callers", [write_time(Vms, Write) || Write <- Writes])
-     || {Title, Writes} <- ram_bench_tables:writes(Rows)].
+    [Print(Title ++ ", 30 callers " ++ Where, write_times(Vms, Callers, Writes))
+     || {Title, Writes} <- ram_bench_tables:writes(Rows),
+        {Where, Callers} <- [{"at the leader", [Leader]}, {"on all VMs", Vms}]].
 
-write_time(Vms, Write) ->
+%% Medians of five rounds. The writes take turns, as the readers do.
+write_times(Vms, Callers, Writes) ->
+    Turns = [[write_time(Vms, Callers, Write) || Write <- Writes] || _ <- lists:seq(1, 5)],
+    [lists:nth(3, lists:sort([lists:nth(N, Turn) || Turn <- Turns]))
+     || N <- lists:seq(1, length(Writes))].
+
+write_time(Vms, Callers, Write) ->
+    Calls = 200,
     Cpu = fun() ->
         on_all(Vms, fun ram_bench_tables:settle/0),
         lists:sum(on_all(Vms, fun cpu_microseconds/0))
     end,
     Before = Cpu(),
-    Caller = fun() -> repeat(?CALLS_PER_ROUND, Write) end,
-    on_all(Vms, fun() -> ram_test:parallel(lists:duplicate(10, Caller)) end),
-    (Cpu() - Before) / (30 * ?CALLS_PER_ROUND).
+    Caller = fun() -> repeat(Calls, Write) end,
+    OfOneVm = lists:duplicate(30 div length(Callers), Caller),
+    on_all(Callers, fun() -> ram_test:parallel(OfOneVm) end),
+    (Cpu() - Before) / (30 * Calls).
 
 start_mnesia(Vms) ->
     on_all(Vms, fun() ->

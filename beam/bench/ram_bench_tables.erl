@@ -77,15 +77,22 @@ cpu_times(Calls, Bound, Funs) ->
 
 %% Returns the title of each write, and a fun each for ram and for mnesia. `async_dirty' is what
 %% `dirty_write' does. Unlike ram and `sync_dirty', it does not wait for the other nodes.
+%% Run them in this order: a renewal keeps the user that `fill' has given its session.
 writes(Rows) ->
+    Renewed = fun() ->
+        Id = rand:uniform(Rows) - 1,
+        (session(Id, Id div 2))#session{expires = erlang:system_time(millisecond)}
+    end,
     Any = fun() -> session(rand:uniform(Rows) - 1, rand:uniform(Rows div 2)) end,
     Move = fun([Session]) -> Session#session{user = rand:uniform(Rows div 2)} end,
     [{lists:concat(["write ", How, " (mnesia: ", Activity, ")"]),
-      [fun() -> true = ram_ets:insert(Table, Any()) end,
-       fun() -> ok = mnesia:Activity(fun mnesia:write/3, [Table, Any(), write]) end]}
-     || {How, Table, Activity} <- [{"without an index", plain, async_dirty},
-                                   {"with an index", indexed, async_dirty},
-                                   {"with an index", indexed, sync_dirty}]] ++
+      [fun() -> true = ram_ets:insert(Table, New()) end,
+       fun() -> ok = mnesia:Activity(fun mnesia:write/3, [Table, New(), write]) end]}
+     || {How, Table, New, Activity} <-
+        [{"without an index", plain, Any, async_dirty},
+         {"that keeps the indexed value", indexed, Renewed, async_dirty},
+         {"that changes the indexed value", indexed, Any, async_dirty},
+         {"that changes the indexed value", indexed, Any, sync_dirty}]] ++
     [{"read and write with an index, in a transaction",
       [fun() ->
            Id = rand:uniform(Rows) - 1,

@@ -174,18 +174,27 @@ pull(#index{options = Options, revision = Revision, left = Left, rows = Rows} = 
             exit({gap, ets:info(Rows, size)});
         {Keys, Reached, LeftThere} ->
             Changed = lists:usort(Keys),
-            Stored = read(ram_range:listed(Changed), Options, #{}),
-            lists:foreach(fun(Key) -> store(Key, maps:get(Key, Stored, none), Index) end, Changed),
+            ok = store_each(Changed, read(ram_range:listed(Changed), Options), Index),
             Index#index{revision = Reached, left = LeftThere};
         _ClearedOrStopped ->
             exit(normal)
     end.
 
-read(done, _, Stored) ->
-    Stored;
-read(Range, Options, Stored) ->
+read(done, _) ->
+    [];
+read(Range, Options) ->
     {Rows, Rest} = ram_data:range(Range, ?CHUNK_ROWS_MAX, Options),
-    read(Rest, Options, maps:merge(Stored, maps:from_list(Rows))).
+    Rows ++ read(Rest, Options).
+
+%% The rows are in the order of the keys, and a deleted key has none.
+store_each([Key | Keys], [{Key, Stored} | Rows], Index) ->
+    true = store(Key, Stored, Index),
+    store_each(Keys, Rows, Index);
+store_each([Key | Keys], Rows, Index) ->
+    true = store(Key, none, Index),
+    store_each(Keys, Rows, Index);
+store_each([], [], _) ->
+    ok.
 
 store(Key, Stored, #index{entries = Entries, rows = Rows} = Index) ->
     Old = case ets:lookup(Rows, Key) of [{_, Hashes}] -> Hashes; [] -> [] end,

@@ -2,7 +2,7 @@
 -module(ram_test).
 
 -export([seed/0, eventually/1, parallel/1, next_message/0, messages/0, idle_process/0]).
--export([if_leases/1, use_room_of_caches/0, page/1, reductions/1, pick/1, term/1]).
+-export([if_leases/1, use_room_of_caches/0, page/1, reductions/1, count_calls/2, pick/1, term/1]).
 
 -define(PATIENCE_MS, 30000).
 
@@ -38,6 +38,15 @@ parallel(Funs) ->
 %% The work of `Fun', as the VM counts it.
 reductions(Fun) ->
     hd(parallel([fun() -> Fun(), element(2, process_info(self(), reductions)) end])).
+
+%% Returns how often any process has called the function during `Fun'.
+count_calls({Module, _, _} = Function, Fun) ->
+    {module, _} = code:ensure_loaded(Module),
+    erlang:trace_pattern(Function, false, [call_count]),
+    1 = erlang:trace_pattern(Function, true, [call_count]),
+    Fun(),
+    {call_count, Count} = erlang:trace_info(Function, call_count),
+    Count.
 
 next_message() ->
     receive Message -> Message after ?PATIENCE_MS -> error(no_message) end.

@@ -38,13 +38,7 @@ entries(Table) ->
 
 %% Returns how many matches an index has answered during `Fun', in any process.
 count_uses(Fun) ->
-    Function = {ram_range, among, 2},
-    {module, _} = code:ensure_loaded(ram_range),
-    erlang:trace_pattern(Function, false, [call_count]),
-    1 = erlang:trace_pattern(Function, true, [call_count]),
-    Fun(),
-    {call_count, Count} = erlang:trace_info(Function, call_count),
-    Count.
+    ram_test:count_calls({ram_range, among, 2}, Fun).
 
 %% Each of the patterns is answered by the index, as a scan answers it. Nothing may write meanwhile.
 check(Table, Patterns) ->
