@@ -4,6 +4,7 @@
 
 #include "beam/c_src/external.h"
 
+#include <algorithm>
 #include <array>
 #include <bit>
 #include <cmath>
@@ -152,6 +153,18 @@ class SmallTermDecoder {
     return term != kNoTerm ? static_cast<size_t>(first.next - start_) : 0;
   }
 
+  Term decode_element(size_t position) {
+    const char* at = start_;
+    uint64_t tag = 0;
+    uint64_t count = 0;
+    if (!read_word<1>(at, tag) || tag != kSmallTupleExt || !read_word<1>(at, count)) return kNoTerm;
+    if (position == 0 || position > count) return kNoTerm;
+    at = skip(at, position - 1, 1);
+    const Decoded element = at != nullptr ? read(at, 1) : Decoded();
+    if (element.term == kNoTerm) return kNoTerm;
+    return skip(element.next, count - position, 1) == end_ ? element.term : kNoTerm;
+  }
+
  private:
   static constexpr int kNestingMax = 16;
   static constexpr size_t kElementsMax = 32;
@@ -236,6 +249,51 @@ class SmallTermDecoder {
     Term map = kNoTerm;
     if (enif_make_map_from_arrays(env_, keys.data(), values.data(), count, &map) == 0) return {};
     return {map, at};
+  }
+
+  // Returns the end of `count` terms, or null if one may be malformed. It builds few of them.
+  const char* skip(const char* at, uint64_t count, int depth) {
+    for (; count > 0 && at != nullptr; --count) at = skip_one(at, depth);
+    return at;
+  }
+
+  [[gnu::always_inline]] const char* skip_one(const char* const start, int depth) {
+    const char* at = start;
+    uint64_t tag = 0;
+    uint64_t word = 0;
+    std::string_view bytes;
+    if (!read_word<1>(at, tag)) return nullptr;
+    switch (tag) {
+      case kSmallIntegerExt:
+        return read_word<1>(at, word) ? at : nullptr;
+      case kIntegerExt:
+        return read_word<4>(at, word) ? at : nullptr;
+      case kBinaryExt:
+        return read_bytes<4>(at, bytes) ? at : nullptr;
+      case kStringExt:
+        return read_bytes<2>(at, bytes) ? at : nullptr;
+      case kSmallTupleExt:
+        return read_word<1>(at, word) && depth < kNestingMax ? skip(at, word, depth + 1) : nullptr;
+      case kMapExt:
+        return read_word<4>(at, word) ? skip_map(at, word, depth + 1) : nullptr;
+      default:
+        const Decoded built = read(start, depth);
+        return built.term != kNoTerm ? built.next : nullptr;
+    }
+  }
+
+  // A map with a repeated key is malformed.
+  const char* skip_map(const char* at, uint64_t count, int depth) {
+    if (!may_enter(count, depth)) return nullptr;
+    std::array<Term, kElementsMax> keys;
+    for (size_t i = 0; i < count && at != nullptr; ++i) {
+      const Decoded key = read(at, depth);
+      const auto is_same = [&key](Term other) { return enif_is_identical(key.term, other) != 0; };
+      if (key.term == kNoTerm || std::any_of(keys.data(), keys.data() + i, is_same)) return nullptr;
+      keys[i] = key.term;
+      at = skip(key.next, 1, depth);
+    }
+    return at;
   }
   // NOLINTEND(misc-no-recursion,*-member-init)
 
@@ -339,6 +397,13 @@ class RunReader {
     charge(env, *time / kNanosecondsPerPercent);
   }
   return decode_by_vm(env, bytes);
+}
+
+[[gnu::noinline]] Term decode_element(ErlNifEnv* env, std::string_view bytes, size_t position) {
+  if (!bytes.starts_with(kExternalMark) || bytes.size() > kAnyTermBytesMax) return kNoTerm;
+  charge_in_batches(env, bytes.size());
+  return SmallTermDecoder(env, AtomCache::of_this_thread(), bytes.substr(1), SIZE_MAX)
+      .decode_element(position);
 }
 
 Term decode_by_vm(ErlNifEnv* env, std::string_view bytes) {

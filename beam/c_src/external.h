@@ -17,7 +17,11 @@ inline constexpr char kExternalMark = static_cast<char>(131);
 // exactly one term, or might take too long for a call that cannot yield.
 Term decode_quickly(ErlNifEnv* env, std::string_view bytes);
 
-// The same without a limit on its time. The term must not be compressed.
+// One element of a short tuple, counted from 1. It builds little else, but checks the whole term.
+// Returns kNoTerm for all that is unusual, of which decode_quickly() may still decode some.
+Term decode_element(ErlNifEnv* env, std::string_view bytes, size_t position);
+
+// As decode_quickly(), without a limit on its time. The term must not be compressed.
 Term decode_by_vm(ErlNifEnv* env, std::string_view bytes);
 
 struct DecodedRun {

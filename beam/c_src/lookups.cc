@@ -91,6 +91,11 @@ std::string_view plain_table_name(ErlNifEnv* env, Term atom) {
   return plain != kNoTerm ? plain : fetch_result(env, value);
 }
 
+Term bytes_result(ErlNifEnv* env, std::string_view value) {
+  const Term bytes = copy_bytes(env, value);
+  return bytes != kNoTerm ? bytes : atoms.wait;
+}
+
 enum class TableType : uint8_t { kSet, kOrderedSet, kBag, kDuplicateBag, kOther };
 
 TableType type_of(std::string_view definition) {
@@ -185,10 +190,11 @@ class RowRead {
 
   TableType type() const { return type_.value_or(TableType::kOther); }
   bool is_ordered() const { return type_ == TableType::kOrderedSet; }
+  bool is_bag() const { return type_ == TableType::kBag || type_ == TableType::kDuplicateBag; }
   std::string_view encoded_key() const { return encoder_.key(); }
 
  private:
-  // For what try_leased_read() declines: LRU, LFU, a near expiry, or a write during the read.
+  // For what try_leased_read() declines: a row that is stored in pages, or a write during the read.
   [[gnu::noinline]] bool run_in_steps(const Node& node, Use use) {
     if (!type_ && !encode_for(definition_in(node.moment(), table_))) return false;
     if (!node.may_read(kBeamCatalog, table_) || !node.may_read(table_, encoded_key())) return false;
@@ -224,7 +230,9 @@ class RowRead {
                                     std::string_view row) {
   Term form = atoms.stored;  // of a row that is left to Erlang
   Term object = kNoTerm;
-  if (read.type() == TableType::kBag || read.type() == TableType::kDuplicateBag) {
+  if (read.is_bag()) {
+    const Term objects = decode_bag(env, row, read.type() == TableType::kDuplicateBag);
+    if (objects != kNoTerm) return make_tuple(env, atoms.objects, objects);
     form = read.type() == TableType::kBag ? atoms.bag : atoms.duplicate_bag;
   } else if (read.is_ordered() || row.starts_with(kObjectMark)) {
     object = decode_object(env, read.encoded_key(), row);
@@ -263,10 +271,33 @@ class RowRead {
   return result != kNoTerm ? result : enif_make_list_from_array(env, nullptr, 0);
 }
 
+[[gnu::flatten]] Term lookup_element(ErlNifEnv* env, const Term* arguments) {
+  unsigned position = 0;
+  if (enif_get_uint(env, arguments[2], &position) == 0) return atoms.wait;
+  RowRead read(env, arguments[0], arguments[1]);
+  Term result = kNoTerm;
+  const auto decode = [&](std::string_view row) {
+    const bool is_whole = row.starts_with(kObjectMark) && !read.is_bag();
+    const Term element = is_whole ? decode_element(env, row.substr(1), position) : kNoTerm;
+    result = element != kNoTerm ? make_tuple(env, atoms.ok, element)
+                                : lookup_result(env, read, arguments[1], row);
+  };
+  if (!read.run(decode)) return atoms.wait;
+  return result != kNoTerm ? result : enif_make_list_from_array(env, nullptr, 0);
+}
+
 [[gnu::flatten]] Term member(ErlNifEnv* env, const Term* arguments) {
   RowRead read(env, arguments[0], arguments[1]);
   Term result = atoms.no;
   return read.run([&](std::string_view) { result = atoms.yes; }) ? result : atoms.wait;
+}
+
+Term definition(ErlNifEnv* env, const Term* arguments) {
+  KeyEncoder encoder(env);
+  if (!encoder.encode(arguments[0])) return atoms.wait;
+  const Term found =
+      fetch_encoded<bytes_result>(env, kBeamCatalog, encoder.key(), arguments[1] == atoms.lease);
+  return found == atoms.error ? atoms.none : found;
 }
 
 }  // namespace ram::beam::nif

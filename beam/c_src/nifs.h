@@ -19,7 +19,9 @@ Term send_term(ErlNifEnv* env, const Term* arguments);
 Term get(ErlNifEnv* env, const Term* arguments);
 Term fetch(ErlNifEnv* env, const Term* arguments);
 Term lookup(ErlNifEnv* env, const Term* arguments);
+Term lookup_element(ErlNifEnv* env, const Term* arguments);
 Term member(ErlNifEnv* env, const Term* arguments);
+Term definition(ErlNifEnv* env, const Term* arguments);
 
 // traversals.cc
 Term scan(ErlNifEnv* env, const Term* arguments);

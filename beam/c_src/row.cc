@@ -1,7 +1,11 @@
 #include "beam/c_src/row.h"
 
+#include <algorithm>
+#include <array>
+
 #include "beam/c_src/call.h"
 #include "beam/c_src/external.h"
+#include "beam/c_src/external_format.h"
 #include "beam/c_src/key_decoder.h"
 
 namespace ram::beam {
@@ -52,6 +56,26 @@ Term decode_object(ErlNifEnv* env, std::string_view key, std::string_view row) {
   if (first == kNoTerm) return kNoTerm;
   const Term second = decode_value(env, row);
   return second != kNoTerm ? make_tuple(env, first, second) : kNoTerm;
+}
+
+// Equal objects can have different bytes, such as those of another release of OTP.
+[[gnu::noinline]] Term decode_bag(ErlNifEnv* env, std::string_view row, bool keeps_repeats) {
+  constexpr size_t kRowBytesMax = 2048;
+  constexpr uint64_t kRecordMark = uint64_t{static_cast<uint8_t>(kObjectMark)} << 8;
+  if (row.empty() || row.size() > kRowBytesMax) return kNoTerm;
+  std::array<Term, 16> objects;  // NOLINT(*-member-init): only the first `count` are read
+  unsigned count = 0;
+  for (size_t records = 0; !row.empty(); ++records) {
+    if (records == objects.size() || take_word(row, 2) != kRecordMark) return kNoTerm;
+    const uint64_t size = take_word(row, 4);
+    const Term object = size <= row.size() ? decode_quickly(env, take_bytes(row, size)) : kNoTerm;
+    if (object == kNoTerm || enif_is_tuple(env, object) == 0) return kNoTerm;
+    const auto is_same = [object](Term other) { return enif_is_identical(object, other) != 0; };
+    if (keeps_repeats || std::none_of(objects.data(), objects.data() + count, is_same)) {
+      objects[count++] = object;
+    }
+  }
+  return enif_make_list_from_array(env, objects.data(), count);
 }
 
 }  // namespace ram::beam

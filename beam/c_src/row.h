@@ -32,5 +32,7 @@ Term copy_bytes(ErlNifEnv* env, std::string_view bytes);
 Term decode_value(ErlNifEnv* env, std::string_view row);
 // The object of a set or an ordered_set. `key` is encoded, and is read only for a pair.
 Term decode_object(ErlNifEnv* env, std::string_view key, std::string_view row);
+// The list of the objects of a bag or a duplicate_bag, if they are few and short.
+Term decode_bag(ErlNifEnv* env, std::string_view row, bool keeps_repeats);
 
 }  // namespace ram::beam

@@ -21,9 +21,20 @@ find(Name) ->
 
 -spec find(binary(), ram_nif:read_mode()) -> ram_options:t() | undefined.
 find(Name, Mode) ->
-    case ram_data:read(ram_key:encode(Name), #options{table = ?CATALOG, reads = Mode}) of
+    Found =
+        case read_quickly(Name, Mode) of
+            wait -> ram_data:read(ram_key:encode(Name), #options{table = ?CATALOG, reads = Mode});
+            Quick -> Quick
+        end,
+    case Found of
         none -> undefined;
         Stored -> defined_as(Stored, #options{table = Name, reads = Mode})
+    end.
+
+read_quickly(Name, Mode) ->
+    case ram_transaction:is_running() of
+        true -> wait;
+        false -> ram_nif:definition(Name, Mode)
     end.
 
 %% @doc Also `false' if that cannot be told without waiting.
@@ -114,9 +125,14 @@ undefine(#options{table = Name, ordered = Ordered}) ->
 -spec describe(read | write, ram_options:t()) -> ram_options:t().
 describe(_, #options{table = Table, raw = Raw} = Options) when Raw; Table =:= ?DEFAULT_TABLE ->
     Options;
-describe(read, #options{table = Table} = Options) ->
-    {Stored, Rest} = peek(read, ?CATALOG, ram_key:encode(Table), Options),
-    defined_as(Stored, Rest);
+describe(read, #options{table = Table, reads = Mode} = Options) ->
+    case read_quickly(Table, Mode) of
+        wait ->
+            {Stored, Rest} = peek(read, ?CATALOG, ram_key:encode(Table), Options),
+            defined_as(Stored, Rest);
+        Stored ->
+            defined_as(Stored, Options)
+    end;
 describe(write, Options) ->
     describe_guarded(write, Options).
 

@@ -170,6 +170,7 @@ puts(Objects, #options{table = Name} = Options) ->
 lookup(Table, Key) ->
     case ?MAY_READ_QUICKLY(Key) andalso ram_nif:lookup(Table, Key) of
         Objects when is_list(Objects) -> Objects;
+        {objects, OfBag} -> OfBag;
         Tried -> ?ON(Table, objects(Key, finish(Tried, Table, Key)))
     end.
 
@@ -217,8 +218,10 @@ lookup_element(Table, Key, Position, Default) ->
     end).
 
 find_elements(Table, Key, Position) ->
-    case ?MAY_READ_QUICKLY(Key) andalso ram_nif:lookup(Table, Key) of
+    case ?MAY_READ_QUICKLY(Key) andalso ram_nif:lookup_element(Table, Key, Position) of
+        {ok, _} = Found -> Found;
         [Object] -> {ok, element_of(Object, Position)};
+        {objects, OfBag} -> {ok, [element_of(Object, Position) || Object <- OfBag]};
         [] -> error;
         Tried -> elements(Key, finish(Tried, Table, Key), Position)
     end.

@@ -11,7 +11,8 @@
 -export([encode_key/1, encode_key_dirty/1, encode_ordered_key/1, encode_ordered_key_dirty/1]).
 -export([encode_term_dirty/1, decode_term/1, decode_term_dirty/1, decode_terms/3, decode_pairs/2]).
 -export([send_dirty/2]).
--export([epoch/0, fetch/3, get/1, lookup/2, member/2, read/3, ttl/2]).
+-export([epoch/0, fetch/3, get/1, lookup/2, lookup_element/3, member/2, definition/2]).
+-export([read/3, ttl/2]).
 -export([scan/2, range/4, walk/4, listed_rows/4, position/1]).
 -export([cluster_time/0, expires_before/3, changed_keys/3]).
 -export([await_key/4, fence/2, table_size/3, may_read/1, revision/0, table_change/1]).
@@ -56,6 +57,9 @@
 %% each value. `bad_number' is also for a value that would grow too long.
 -type outcome() ::
     {ok, Answer :: binary() | integer() | [integer()], revision()} | conflict | bad_number.
+
+-type looked_up() :: [tuple()] | {objects, [tuple(), ...]} | {row, binary(), binary()}
+                   | {stored | bag | duplicate_bag, binary()} | wait.
 
 -type failure() ::
     {error, invalid | unavailable | joining | overloaded | out_of_memory | unknown_outcome,
@@ -131,16 +135,23 @@ fetch(_Table, _Key, _Mode) -> ?NIF.
 -spec get(term()) -> binary() | integer() | {ok, term()} | {stored, binary()} | error | wait.
 get(_Key) -> ?NIF.
 
-%% @doc The fast path of {@link ram_ets:lookup/2}, for a small key. It leaves the row of a bag to
-%% Erlang, and one that is large or damaged; that of an `ordered_set' comes with its key. It answers
+%% @doc The fast path of {@link ram_ets:lookup/2}, for a small key. A bag answers `objects'. It
+%% leaves a large or damaged row to Erlang; that of an `ordered_set' comes with its key. It answers
 %% `wait' to everything else that it cannot finish at once, and to every error.
--spec lookup(term(), term()) ->
-    [tuple()] | {stored | bag | duplicate_bag, binary()} | {row, binary(), binary()} | wait.
+-spec lookup(term(), term()) -> looked_up().
 lookup(_Table, _Key) -> ?NIF.
+
+%% @doc The same, but for a usual object of a `set' or `ordered_set' it decodes only one element.
+-spec lookup_element(term(), term(), term()) -> {ok, term()} | looked_up().
+lookup_element(_Table, _Key, _Position) -> ?NIF.
 
 %% @doc The same for {@link ram_ets:member/2}.
 -spec member(term(), term()) -> boolean() | wait.
 member(_Table, _Key) -> ?NIF.
+
+%% @doc The same for the stored definition of a table.
+-spec definition(binary(), read_mode()) -> binary() | none | wait.
+definition(_Table, _Mode) -> ?NIF.
 
 %% @doc Returns the value, and the revision that last changed the key. After `wait', call
 %% {@link await_key/4} and read with `now'. A key that holds a collection is a failure.

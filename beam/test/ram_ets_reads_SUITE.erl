@@ -15,6 +15,7 @@ all() ->
     [random_reads_agree_with_ets, random_reads_of_foreign_rows_agree,
      a_match_follows_any_number_of_other_rows, the_filter_rules_out_rows,
      a_key_may_hide_a_float, a_truncated_key_is_a_binary, usual_lookups_take_one_call,
+     small_bags_agree_with_ets, damaged_rows_are_looked_up_alike,
      tables_with_unusual_names_are_read, slow_map_keys_are_not_decoded_in_the_nif,
      lookups_agree_under_lru, lookups_count_as_uses, no_lookup_misses_while_its_table_is_replaced,
      no_lookup_misses_without_a_lease, no_scan_returns_the_row_of_a_bag,
@@ -279,7 +280,7 @@ transact(in_a_reservation, Fun) ->
 no_transaction_finds_an_expired_key_without_a_lease(Config) ->
     no_transaction_finds_an_expired_key(Config).
 
-%% Each is compared with the same call without a filter.
+%% Counts the rows that are matched in Erlang, also for the same call without a filter.
 real_traversals_use_the_filter(_) ->
     true = ram_ets:insert(ram_ets:new(model, [named_table]),
                           [{N, x, N} || N <- lists:seq(1, 3 * ?ROWS)]),
@@ -287,8 +288,11 @@ real_traversals_use_the_filter(_) ->
     Old = [{{'_', '_', '$1'}, [], [{'<', '$1', 0}]}],
     OldOrFalse = [{{'_', '_', '$1'}, [{'<', '$1', 0}], [true]}, {'_', [], [false]}],
     Select = fun(Spec) -> [{7, x, 7}] = ram_ets:select(model, Spec) end,
-    Work = fun(Call, Spec) -> ram_test:reductions(fun() -> Call(Spec) end) end,
-    [?assert(5 * Work(Call, Spec) < Work(Call, unfiltered(Spec)), {Call, Spec})
+    Rows = fun(Call, Spec) ->
+        ram_test:count_calls({ets, match_spec_run, 2}, fun() -> Call(Spec) end)
+    end,
+    [?assertMatch({Few, All} when 10 * Few < All,
+                  {Rows(Call, Spec), Rows(Call, unfiltered(Spec))}, {Call, Spec})
      || {Spec, Call} <-
         [{Seventh, fun(Spec) -> ram:transaction(fun() -> Select(Spec) end) end},
          {Seventh, fun(Spec) ->
@@ -460,7 +464,50 @@ usual_lookups_take_one_call(_) ->
          ?assertEqual([[[Object]] || Object <- Objects] ++ [[[]]],
                       Answers(lookup, [1, <<"b">>, {c, 3}, absent])),
          ?assertEqual([[true], [false]], Answers(member, [1, absent]))
-     end || Type <- [set, ordered_set]].
+     end || Type <- [set, ordered_set]],
+    true = ram_ets:insert(ram_ets:new(bag, [named_table, bag]), [{1, a}, {1, b}]),
+    ram_test:eventually(fun() -> ram_nif:lookup(bag, 1) =:= {objects, [{1, a}, {1, b}]} end),
+    true = ram_ets:insert(set, {d, <<"a">>, x, #{b => {"c"}}}),
+    ram_test:eventually(fun() -> ram_nif:lookup_element(set, d, 3) =:= {ok, x} end).
+
+%% The NIF decodes the first rows, and Erlang the longer ones. Two zeros differ from OTP 27 on.
+small_bags_agree_with_ets(_) ->
+    <<MinusZero/float>> = <<128, 0:56>>,
+    Values = [1, 1.0, 0.0, MinusZero, #{a => 1}, #{a => 1.0}, self(), <<0:8000>>],
+    Record = fun(Object, Version) ->
+        Bytes = term_to_binary(Object, [{minor_version, Version}]),
+        <<130, 0, (byte_size(Bytes)):32, Bytes/binary>>
+    end,
+    [begin
+         [model = Module:new(model, [named_table, Type]) || Module <- [ets, ram_ets]],
+         [begin
+              Objects = [{Count, pick(Values), atom} || _ <- lists:seq(1, Count)],
+              [true = ets:insert(model, Object) || Object <- Objects],
+              Row = << <<(Record(Object, pick([0, 1, 2])))/binary>> || Object <- Objects>>,
+              ok = put_raw(ram_key:encode(Count), Row),
+              expect(ets:lookup(model, Count), ram_ets:lookup(model, Count), Type),
+              expect(ets:lookup_element(model, Count, 2), ram_ets:lookup_element(model, Count, 2),
+                     Type)
+          end || Count <- lists:seq(1, 20)],
+         [true = Module:delete(model) || Module <- [ets, ram_ets]]
+     end || Type <- [bag, duplicate_bag], _ <- lists:seq(1, 5)].
+
+%% Each byte is damaged in turn, also in elements that the call does not return.
+damaged_rows_are_looked_up_alike(_) ->
+    Object = {key, <<"b">>, "s", {1.5, [x]}, #{a => 1, b => <<>>}, 1 bsl 40, <<>>},
+    [begin
+         true = ram_ets:insert(ram_ets:new(model, [named_table, Type]), Object),
+         [{Key, Row}] = raw_rows(),
+         [begin
+              ok = put_raw(Key, Damaged),
+              [agrees(Call) || Call <- [{lookup, [key]}, {lookup_element, [key, 1]},
+                                        {lookup_element, [key, rand:uniform(9) - 1]}]]
+          end || Size <- lists:seq(0, byte_size(Row) - 1),
+                 <<Before:Size/binary, _, After/binary>> <- [Row],
+                 Damaged <- [Before | [<<Before/binary, Byte, After/binary>>
+                                       || Byte <- [0, $a, 255]]]],
+         true = ram_ets:delete(model)
+     end || Type <- [set, bag]].
 
 tables_with_unusual_names_are_read(_) ->
     Names = ['', 'é', 'Ã©', 'α', '\0', default_table, list_to_atom(lists:duplicate(255, $a))],

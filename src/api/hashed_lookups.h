@@ -1,4 +1,4 @@
-// Moment::peek() for keys whose hashes are known.
+// Moment::peek() and Moment::touch() for keys whose hashes are known.
 //
 // Call it on the Moment's thread.
 #pragma once
@@ -9,6 +9,7 @@
 
 #include "ram/moment.h"
 #include "ram/view.h"
+#include "store/reading.h"
 #include "store/store.h"
 
 namespace ram {
@@ -23,5 +24,8 @@ struct HashedKeys {
 // Requires: `moment` is no Attempt.
 bool peek_hashed(const Moment& moment, std::string_view table, const HashedKeys& hashed,
                  std::span<View> views);
+
+// Records a read of an existing key, for LRU and LFU eviction. Requires: one of them is on.
+void count_use(const store::Reading& reading, std::string_view table, uint64_t hash);
 
 }  // namespace ram

@@ -73,11 +73,7 @@ Found found_in(const store::Entry& entry) {
   if (at == nullptr) return nullptr;
   const store::Key hashed = reading.store().key(key);
   const store::Entry* const entry = reading.find(*at, hashed);
-  if (entry == nullptr) return nullptr;
-  // The revision keeps short-lived threads from all drawing the same numbers.
-  static constinit thread_local uint64_t draws = 0;
-  const uint64_t chance = mix64(++draws + (reading.revision().value << 32U));
-  reading.store().usage().on_read(table, hashed.hash, static_cast<uint32_t>(chance));
+  if (entry != nullptr) count_use(reading, table, hashed.hash);
   return entry;
 }
 
@@ -264,6 +260,13 @@ uint64_t Moment::last_change(std::string_view table) const {
 
 uint64_t Moment::revision() const {
   return Inside::of(*this).reading->revision().value;
+}
+
+void count_use(const store::Reading& reading, std::string_view table, uint64_t hash) {
+  // The revision keeps short-lived threads from all drawing the same numbers.
+  static constinit thread_local uint64_t draws = 0;
+  const uint64_t chance = mix64(++draws + (reading.revision().value << 32U));
+  reading.store().usage().on_read(table, hash, static_cast<uint32_t>(chance));
 }
 
 [[gnu::flatten]] bool peek_hashed(const Moment& moment, std::string_view table,

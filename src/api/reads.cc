@@ -51,8 +51,7 @@ bool holds_string(const store::Entry& entry) {
 // Null if a read needs more than a check of the lease.
 const node::Runtime* runtime_for_optimistic_read(const Node& node) {
   const auto& inside = TableAccess::inside(node);
-  if (inside.reads != Reads::kLocal || inside.home.is_elsewhere()) return nullptr;
-  return inside.runtime->slot().is_expiry_near() ? nullptr : &*inside.runtime;
+  return inside.reads != Reads::kLocal || inside.home.is_elsewhere() ? nullptr : &*inside.runtime;
 }
 
 // The steps of try_leased_read(). It looks its keys up first, and then checks the lease.
@@ -64,9 +63,9 @@ class OptimisticRead {
   };
 
   explicit OptimisticRead(const node::Runtime& runtime)
-      : runtime_(runtime), reading_(runtime.slot()) {}
-
-  bool must_count_uses() const { return reading_.store().usage().is_on(); }
+      : runtime_(runtime),
+        is_expiry_near_(runtime.slot().is_expiry_near()),
+        reading_(runtime.slot()) {}
 
   [[gnu::always_inline]] Row find(std::string_view table, std::string_view key) const {
     const store::Key hashed = reading_.store().key(key);
@@ -77,6 +76,7 @@ class OptimisticRead {
 
   template <class... Rows>
   bool is_linearizable(const Rows&... rows) const {
+    if (is_expiry_near_ && (is_overdue(rows) || ...)) return false;
     LocalRead read(runtime_.gate());
     if (!read.holds(runtime_.now())) return false;
     (read.touches(rows.hash), ...);
@@ -86,9 +86,11 @@ class OptimisticRead {
            reading_.store().revision() == reading_.revision();
   }
 
-  bool deliver(const Row& row, FunctionRef<void(std::string_view value)> use) const {
+  bool deliver(std::string_view table, const Row& row,
+               FunctionRef<void(std::string_view value)> use) const {
     if (row.entry != nullptr) {
       if (!holds_string(*row.entry)) return false;
+      if (reading_.store().usage().is_on()) count_use(reading_, table, row.hash);
       use(row.entry->value());
     }
     runtime_.gate().count_local();
@@ -96,7 +98,15 @@ class OptimisticRead {
   }
 
  private:
+  // Such a key must be removed through the log before it is read.
+  bool is_overdue(const Row& row) const {
+    return row.entry != nullptr && row.entry->ends() &&
+           row.entry->end()->at < runtime_.slot().time_now();
+  }
+
   const node::Runtime& runtime_;
+  // Loaded before the reading begins, because a later revision that removes the key resets it.
+  const bool is_expiry_near_;
   const store::Reading reading_;
 };
 
@@ -404,9 +414,8 @@ bool try_leased_read(const Node& node, std::string_view table, std::string_view 
   const node::Runtime* const runtime = runtime_for_optimistic_read(node);
   if (runtime == nullptr) return false;
   const OptimisticRead read(*runtime);
-  if (read.must_count_uses()) return false;
   const OptimisticRead::Row row = read.find(table, key);
-  return read.is_linearizable(row) && read.deliver(row, use);
+  return read.is_linearizable(row) && read.deliver(table, row, use);
 }
 
 bool try_leased_read(const Node& node, const DependentKey& key, DeriveKey derive,
@@ -414,13 +423,12 @@ bool try_leased_read(const Node& node, const DependentKey& key, DeriveKey derive
   const node::Runtime* const runtime = runtime_for_optimistic_read(node);
   if (runtime == nullptr) return false;
   const OptimisticRead read(*runtime);
-  if (read.must_count_uses()) return false;
   const OptimisticRead::Row first = read.find(key.first_table, key.first_key);
   if (first.entry == nullptr || !holds_string(*first.entry)) return false;
   const std::optional<std::string_view> derived = derive(first.entry->value());
   if (!derived) return false;
   const OptimisticRead::Row row = read.find(key.table, *derived);
-  return read.is_linearizable(first, row) && read.deliver(row, use);
+  return read.is_linearizable(first, row) && read.deliver(key.table, row, use);
 }
 
 uint64_t readable_keys(const Node& node, std::string_view table,
