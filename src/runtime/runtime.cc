@@ -576,7 +576,11 @@ NodeStatus Runtime::status(Instant now) const {
     std::erase_if(unresolved,
                   [&](const auto& name) { return std::ranges::count(members, name.first) == 0; });
   }
-  add(describe_unresolved(unresolved));
+  const std::string dns = describe_unresolved(unresolved);
+  add(dns);
+  // The core knows only that nothing answers.
+  const auto joining = std::ranges::find(status.reasons, HealthCode::kJoining, &HealthReason::code);
+  if (!dns.empty() && joining != status.reasons.end()) joining->text += "; waiting: " + dns;
   return status;
 }
 
@@ -609,13 +613,21 @@ void Runtime::turn_leaving(Instant now) {
     log_->info("stopped; this node stays a member, and keeps its data in " + options_.data_dir);
     loop_->stop();
   } else if (core_->membership().has_left() || is_outsider(core_->status(now))) {
-    log_->info("left the cluster");
+    log_->info(core_->node().has_replica() ? "left the cluster"
+                                           : "stopped; this node is in no cluster");
     loop_->stop();
   } else if (core_->membership().departure().has_recovered() && !data_ &&
              core_->status(now).members == 1) {
     left_ = Status::unavailable(
         "stopped with the only copy of the data, because no other node joined within "
         "--leave-timeout; restore a dump with --bootstrap-from");
+    log_->error(left_.message());
+    loop_->stop();
+  } else if (!data_ && core_->node().has_replica() && core_->node().no_quorum(now)) {
+    left_ = Status::unavailable(
+        "stopped without having left, because there was no quorum within --leave-timeout; this "
+        "node's copy of the data is gone. If no other node has one, restore a dump with "
+        "--bootstrap-from");
     log_->error(left_.message());
     loop_->stop();
   } else {

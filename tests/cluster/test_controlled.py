@@ -35,6 +35,8 @@ class StayWhileNeeded(unittest.TestCase):
         stopping.wait_logged("keeps voting, up to --leave-timeout, and waits for n1")
         _, text, _ = nodes.run("status", address_of(stopping))
         self.assertIn("n1 to be up", " ".join(text.split()))
+        wait_status(stopping, "health_advice", "start the missing voters again")
+        self.assertNotIn("ram evict", stopping.status()["health_advice"])
         # Without the option, it would have exited within two seconds.
         until = stopping.status()["uptime_ms"] + 3000
         nodes.wait_until(lambda: ask(remaining, "SET", "key", "value") and
@@ -86,6 +88,7 @@ class LastCopy(unittest.TestCase):
         text = " ".join(nodes.run("status", address_of(survivor))[1].split())
         self.assertIn("save it now with `ram dump --stale`; then run `ram recover`", text)
         self.assertNotIn("check the network", text)
+        self.assertIn("save it now", nodes.run("status", address_of(survivor), "--check")[2])
 
         code, dump, error = nodes.run("dump", address_of(survivor), "--stale")
         self.assertEqual(code, 0, error)
@@ -102,8 +105,25 @@ class LastCopy(unittest.TestCase):
         wait_status(survivor, "state", "leaving")
         self.assertIn(b"stays until another node has the data",
                       survivor.ask("RAM.RECOVER", "OTHERS-ARE-DEAD"))
+        wait_status(survivor, "role", "leader")
+        self.assertEqual(survivor.status()["health"], "down")  # it refuses writes
+        self.assertIn("only copy of the data", survivor.status()["health_advice"])
+        code, dump, error = nodes.run("dump", address_of(survivor))
+        self.assertEqual(code, 0, error)
+        self.assertIn("value", dump)
         self.assertEqual(survivor.process.wait(nodes.PATIENCE), 1)
         self.assertIn("stopped with the only copy of the data", survivor.log())
+
+    def test_it_says_that_its_copy_is_gone_if_nobody_recovers(self):
+        _, survivor = self.lose_two(())
+        self.assertEqual(survivor.kill(signal.SIGTERM), 1)
+        self.assertIn("this node's copy of the data is gone", survivor.log())
+
+    def test_a_voter_says_that_it_waits_for_a_dead_one(self):
+        dead, stopping, _ = self.nodes.cluster(3, PATIENT)
+        dead.kill()
+        stopping.process.send_signal(signal.SIGTERM)
+        wait_status(stopping, "waiting_for", "until the unreachable voters are back or removed")
 
 
 class RevisionsFromClock(unittest.TestCase):

@@ -89,6 +89,7 @@ class WithoutDns(Pods):
         first = self.pod(1).start()
         self.pod(2).start()
         self.wait_says(first, f"cannot resolve {name_of(3)}")
+        self.assertIn("cannot resolve", first.status()["health_advice"])
         publish(self.places)
         third = self.pod(3).start().wait_ok()
         self.assertEqual(third.kill(signal.SIGTERM), 0)

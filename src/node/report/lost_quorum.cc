@@ -92,6 +92,11 @@ std::string Reporter::why_no_quorum(Instant now) const {
 
 // For the reason voter-unreachable. Empty: the usual advice holds.
 std::string Reporter::advice_for_empty_voters(Instant now) const {
+  // Removing a missing voter does not give the remaining ones a quorum without this node.
+  if (!membership_.staying().waiting_for().empty()) {
+    return "start the missing voters again, or repair the network, before this node's "
+           "--leave-timeout; otherwise the cluster stops until a voter is back";
+  }
   if (!node_.has_replica() || !node_.no_quorum(now)) return {};
   const Absences absent = absences(now);
   if (!absent.is_majority_gone || node_.has_disk()) return {};

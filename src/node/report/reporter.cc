@@ -83,6 +83,21 @@ NodeStatus Reporter::status(Instant now, bool is_called_as_shard) const {
                      "it answers LOADING until that is complete; more memory would avoid this "
                      "(docs/operating/plan.md)"});
   }
+  if (status.state == NodeState::kLeaving) {
+    const bool is_last = membership_.departure().has_recovered() && status.members == 1;
+    const bool lacks_quorum = node_.no_quorum(now) && node_.is_member();
+    const std::string warning =
+        is_last || lacks_quorum ? warning_of_last_copy(absences(now)) : std::string();
+    // Such a node waits for long and refuses writes meanwhile, even as the leader.
+    const bool lingers = membership_.departure().closed() &&
+                         (is_last || !membership_.staying().waiting_for().empty());
+    if (lingers || !warning.empty()) {
+      found.push_back({lingers || !node_.leads() ? HealthCode::kLeaving : HealthCode::kElecting,
+                       "this node is leaving",
+                       warning.empty() ? "send its clients to another node"
+                                       : warning + "; then see docs/operating/recover.md"});
+    }
+  }
   if (node_.options().server_status && node_.has_replica()) add_server_notes(now, status, found);
   judge(status, found, rejecting_voters(), advice_for_empty_voters(now));
   if (node_.has_replica()) report_obstacles(now, status);
@@ -246,8 +261,15 @@ std::string Reporter::why_not_gone(Instant now) const {
     return "another node to join and take the data" + (warning.empty() ? "" : "; " + warning);
   }
   if (node_.leads()) return "another member to take over";
-  return membership_.departure().stays_member() ? "its last writes"
-                                                : "the leader to remove this node";
+  if (membership_.departure().stays_member()) return "its last writes";
+  const auto is_missing = [this](const consensus::Server& voter) {
+    return !is_reachable(voter.id);
+  };
+  if (count_voters(node_.replica().latest(), is_missing) == 0) {
+    return "the leader to remove this node";
+  }
+  return "the leader to remove this node, which may have to wait until the unreachable voters are "
+         "back or removed (--evict-after)";
 }
 
 NoLease Reporter::why_no_lease(Instant now) const {

@@ -65,7 +65,7 @@ const HealthCodeRow* health_row(HealthCode code) {
   return std::ranges::find(kHealthCodes, code, &HealthCodeRow::code);
 }
 
-// `is_explained`: a finding says why the node cannot join.
+// `is_explained`: a finding says why the node cannot join, or what to do while it leaves.
 void judge_state(NodeStatus& status, bool is_explained) {
   const auto add = [&status](HealthCode code, std::string_view summary, std::string_view advice) {
     add_health_reason(status, code, summary, advice);
@@ -78,6 +78,7 @@ void judge_state(NodeStatus& status, bool is_explained) {
     case NodeState::kNoQuorum:
       return add(HealthCode::kNoQuorum, "no quorum", waiting);
     case NodeState::kLeaving:
+      if (is_explained) return;
       // A leader hands over first, and takes writes until then.
       return add(leads ? HealthCode::kElecting : HealthCode::kLeaving, "this node is leaving",
                  "send its clients to another node");
@@ -193,9 +194,12 @@ void node::judge(NodeStatus& status, std::span<const Finding> findings, const Re
                  const std::string& for_voters) {
   status.health = Health::kOk;
   const std::vector<std::string> impairments = std::exchange(status.impairments, {});
-  judge_state(status, /*is_explained=*/std::ranges::any_of(findings, [](const Finding& found) {
-                return found.code == HealthCode::kCopy || found.code == HealthCode::kWrongCluster;
-              }));
+  const auto explains_state = [&status](const Finding& found) {
+    return status.state == NodeState::kLeaving
+               ? found.code == HealthCode::kLeaving || found.code == HealthCode::kElecting
+               : found.code == HealthCode::kCopy || found.code == HealthCode::kWrongCluster;
+  };
+  judge_state(status, std::ranges::any_of(findings, explains_state));
   for (const Finding& found : findings) {
     // A node that is not current may only lack the table of its shard so far.
     if (found.code == HealthCode::kShardUnserved && status.state != NodeState::kOk) continue;
