@@ -10,7 +10,7 @@ durable: true
 # Memory for the data (--max-memory).
 maxMemory: 512MiB
 
-# The clients of each pod, and how many of them may be backed up at once.
+# The most clients of each pod (--max-clients), and how many of them may be backed up at once.
 connections: 10000
 backedUpConnections: 200
 # The container's memory. Empty: derived from the three values above.
@@ -43,7 +43,7 @@ noBootstrap: false
 shard: ""
 splitFrom: ""
 
-# More options of `ram serve`, such as `when-full: evict`. See docs/reference/options.md.
+# More options of `ram serve`, such as `when-full: allkeys-lru`. See docs/reference/options.md.
 options:
   # A memory-only pod can stop safely only once a dead one is back or removed.
   evict-after: 1m

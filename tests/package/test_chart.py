@@ -35,6 +35,9 @@ REFUSED = {
     "durable=false,storageClass=fast": "no effect with durable=false",
     "connections=0": "connections",
     "cpu=1core": "cpu",
+    "storageClass=-": "storageClass",
+    "tolerations[0].kye=x": "kye",
+    "options.watch-history=lots": "options.watch-history is",
     "shard=B": "shard",
     "splitFrom=first": "set shard",
     "shard=b,splitFrom=ram": "splitFrom names this release",
@@ -120,6 +123,8 @@ class Chart(unittest.TestCase):
                 ("", "879Mi", "3Gi"),  # 716.8 + 64 + 97.7
                 ("maxMemory=1.5Gi,connections=100", "2216Mi", "8Gi"),  # 2150.4 + 64 + 1
                 ("backedUpConnections=1224", "1069Mi", "3Gi"),  # 716.8 + 64 + 200 + 87.7
+                ("options.watch-history=1GiB", "1903Mi", "3Gi"),
+                ("options.watch-history=0", "879Mi", "3Gi"),
                 ("memory=2GiB,storage=2800MiB", "2Gi", "2800Mi")):
             with self.subTest(values):
                 release = Release(values)
@@ -128,6 +133,10 @@ class Chart(unittest.TestCase):
                 self.assertEqual(resources["requests"]["memory"], memory)
                 [claim] = release.set["volumeClaimTemplates"]
                 self.assertEqual(claim["spec"]["resources"]["requests"]["storage"], storage)
+
+    def test_no_more_clients_may_connect_than_there_is_memory_for(self):
+        for count in ("100", "50000"):
+            self.assertEqual(Release(f"connections={count}").variables["RAM_MAX_CLIENTS"], count)
 
     def test_the_grace_period_follows_the_time_to_leave(self):
         release = Release("options.leave-timeout=10m")  # tidy: timing: only rendered
@@ -151,7 +160,11 @@ class Chart(unittest.TestCase):
             openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=ram \\
               -addext 'subjectAltName=DNS:*.ram.shop.svc' -keyout tls/tls.key -out tls/tls.crt"""],
                        cwd=folder, capture_output=True, check=True)
+        examples = ["options.{}={}".format(*re.search(r"such as `([\w-]+): (.*?)`", text).groups())
+                    for text in ((ROOT / "docs/operating/kubernetes.md").read_text("utf-8"),
+                                 (CHART / "values.yaml").read_text("utf-8"))]
         for values in ("", "durable=false,replicas=1", "replicas=64,noBootstrap=true", SHARD,
+                       *examples, "connections=100",
                        "tlsSecretName=tls,connections=10001,options.leases=false"):
             variables = {name: re.sub("^/run|^(?=/data)", str(folder), value)
                          .replace("$(POD)", "ram-0")

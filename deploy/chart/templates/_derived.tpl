@@ -48,7 +48,9 @@
 {{- define "ram.memory" }}
   {{- $costly := sub (min .Values.backedUpConnections .Values.connections) 200 | max 0 }}
   {{- $kibibytes := add (mul $costly 200) (mul (sub .Values.connections $costly) 10) }}
-  {{- $needed := addf (mulf (include "ram.maxMemory" .) 1.4) 64 (divf $kibibytes 1024) | ceil | int64 }}
+  {{- $history := get .Values.options "watch-history" | default 0 | toString }}
+  {{- if ne $history "0" }}{{ $history = include "ram.mebibytes" (list "options.watch-history" $history) }}{{ end }}
+  {{- $needed := addf (mulf (include "ram.maxMemory" .) 1.4) 64 (divf $kibibytes 1024) $history | ceil | int64 }}
   {{- include "ram.atLeast" (list "memory" .Values.memory $needed "maxMemory and connections need") }}
 {{- end }}
 

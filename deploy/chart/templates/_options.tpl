@@ -14,7 +14,7 @@
     {{- /* For `kubectl exec`: from loopback, ram sends no password to other pods. */}}
     {{- $_ := set $options "address" "$(POD):6379" }}
     {{- if .Values.durable }}{{ $_ := set $options "data-dir" "/data" }}{{ end }}
-    {{- if gt (int .Values.connections) 10000 }}{{ $_ := set $options "max-clients" .Values.connections }}{{ end }}
+    {{- if ne (int .Values.connections) 10000 }}{{ $_ := set $options "max-clients" .Values.connections }}{{ end }}
     {{- $_ := set $options "shard" (toString .Values.shard) }}
     {{- with .Values.splitFrom }}{{ $_ := set $options "split-from" (include "ram.peers" (list $ . 3)) }}{{ end }}
     {{- if .Values.tlsSecretName }}
