@@ -351,8 +351,9 @@ HeadroomBuffer BatchAccess::take_valid(Batch& batch) {
 }
 
 void BatchAccess::clear(Batch& batch, size_t kept_max) {
-  if (batch.condition_bytes_.capacity() + batch.edit_bytes_.capacity() > kept_max ||
-      has_expectations(batch)) {
+  const size_t capacity = batch.condition_bytes_.capacity() + batch.edit_bytes_.capacity() +
+                          batch.steps_.capacity() * sizeof(Batch::Step);
+  if (capacity > kept_max || !batch.published_.empty()) {
     // An assignment alone would leave the strings their memory.
     std::exchange(batch, Batch());
     return;
@@ -362,6 +363,7 @@ void BatchAccess::clear(Batch& batch, size_t kept_max) {
          level, too_large, misuse, allows_oom, flushed_by] = batch;
   condition_bytes.clear();
   edit_bytes.clear();
+  steps.clear();
   writers.clear();
   if (flushed_by != nullptr) flushed_by.reset();
   conditions = edits = element_parts = level = 0;

@@ -177,7 +177,7 @@ bool Executor::try_logged(uint64_t* list_growth) {
   replies_.reset(commands.size());
   steps_.clear();
   steps_.reserve(commands.size());
-  Batch batch;
+  Batch batch = port_.new_batch();
   transaction_->guard(batch);
   for (size_t i = 0; i < commands.size(); ++i) {
     const Deferred& one = commands[i];

@@ -47,9 +47,11 @@ namespace ram::resp {
 // What an Executor needs of its connection.
 class ExecutorPort {
  public:
+  // An empty batch that has memory from earlier commits.
+  virtual Batch new_batch() = 0;
   // Requests to the node. At most one is open, until release(). Its result is null until it has
   // arrived; the Executor is run again then.
-  virtual void commit(Batch batch, size_t bytes) = 0;
+  virtual void commit(Batch&& batch, size_t bytes) = 0;
   virtual Result<BatchResult>* commit_result() = 0;
   virtual void fence() = 0;
   virtual const Status* fence_result() = 0;

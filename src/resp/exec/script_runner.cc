@@ -140,7 +140,7 @@ ScriptRunner::~ScriptRunner() {
   }
 }
 
-void ScriptRunner::run(ScriptJob job) {
+void ScriptRunner::run(ScriptJob&& job) {
   job.blocked_keys = blocked_keys_.get();
   job.last_waiter = blocked_keys_->last_waiter();
   JobTraits traits{.has_scripts = has_scripts(*job.transaction)};

@@ -56,7 +56,7 @@ class ScriptRunner {
 
   // Queues a job, or refuses it at once if its set of pools would exceed `waiting_bytes_max`. Jobs
   // that are queued between two calls of go() start together.
-  void run(ScriptJob job);
+  void run(ScriptJob&& job);
   void go();
   // Stops the running slow scripts; none of their writes is applied. Returns whether there were
   // any.

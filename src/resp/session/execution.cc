@@ -84,8 +84,13 @@ Execution::~Execution() {
   release();
 }
 
-void Execution::commit(Batch batch, size_t bytes) {
+Batch Execution::new_batch() {
+  return std::move(front_.calls().spare_batch());  // it is empty, and stays so
+}
+
+void Execution::commit(Batch&& batch, size_t bytes) {
   call_ = connection_.commit(batch, bytes);
+  front_.calls().spare_batch() = std::move(batch);
   front_.calls().stop_gathering();  // a delay would make conflicts more likely
 }
 

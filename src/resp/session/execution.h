@@ -45,7 +45,8 @@ class Execution final : private ExecutorPort {
  private:
   void track_reads();
 
-  void commit(Batch batch, size_t bytes) override;
+  Batch new_batch() override;
+  void commit(Batch&& batch, size_t bytes) override;
   Result<BatchResult>* commit_result() override;
   void fence() override;
   const Status* fence_result() override;

@@ -15,12 +15,12 @@ namespace ram::resp {
 
 // A quick first part of may_return_values(), which rules out most commands.
 inline bool accesses_values(const Command& command, Words words) {
-  if (!command.has(kWrite) && !command.has(kBlocks)) return false;
-  if (!command.keys.any()) return false;
+  if (command.keys.size() == 0) return false;
   const KeyUse its_use = command.keys.begin()->use;
+  if ((its_use & use::kAccess) == 0 && command.group != Group::kStream) return false;
   // Only an option makes a SET return a value.
   if ((its_use & use::kVariable) != 0 && words.size() <= 3) return false;
-  return (its_use & use::kAccess) != 0 || command.group == Group::kStream;
+  return (command.has(kWrite) || command.has(kBlocks)) && command.keys.any();
 }
 // Whether it is a write or a blocking command whose reply may have stored values.
 bool may_return_values(const Command& command, Words words);
