@@ -335,7 +335,7 @@ void ScriptWorker::commit_preparation(Jobs& jobs, Batch batch, ScriptTries& trie
 
 // Commits `batch`. Returns false if the jobs should run again. Otherwise only the jobs that were
 // applied, and are still to be answered, remain in `jobs`.
-bool ScriptWorker::take_effect(Jobs& jobs, Batch batch, ScriptTries& tries, Jobs& later) {
+bool ScriptWorker::take_effect(Jobs& jobs, Batch&& batch, ScriptTries& tries, Jobs& later) {
   const Duration patience = patience_of(jobs);
   Instant sent = clock_.now();
   const auto on_stall = [&] { pass_on_readers(jobs, later); };
@@ -410,7 +410,7 @@ bool ScriptWorker::may_answer_in_callback(const Jobs& jobs, const Jobs& later) c
 
 // As commit(), but if the batch is applied, the node's thread answers the only job. This may return
 // much later, so `ended` gets the time of the result.
-Result<BatchResult> ScriptWorker::commit_and_answer(Jobs& jobs, Batch batch, Duration patience,
+Result<BatchResult> ScriptWorker::commit_and_answer(Jobs& jobs, Batch&& batch, Duration patience,
                                                     Instant& ended, OnStall on_stall) {
   Jobs alone = std::exchange(jobs, {});  // out of the reach of `on_stall`
   std::optional<Result<BatchResult>> done;

@@ -91,11 +91,11 @@ class ScriptWorker {
   void on_progress(Jobs& jobs, const ScriptTries& tries);
   void sort_out(Jobs& jobs, ScriptTries& tries, Jobs& later);
   void commit_preparation(Jobs& jobs, Batch batch, ScriptTries& tries, Jobs& later);
-  bool take_effect(Jobs& jobs, Batch batch, ScriptTries& tries, Jobs& later);
+  bool take_effect(Jobs& jobs, Batch&& batch, ScriptTries& tries, Jobs& later);
   Result<BatchResult> commit(Batch batch, Duration patience, Instant& sent, OnStall on_stall);
   bool may_answer_in_callback(const Jobs& jobs, const Jobs& later) const;
-  Result<BatchResult> commit_and_answer(Jobs& jobs, Batch batch, Duration patience, Instant& ended,
-                                        OnStall on_stall);
+  Result<BatchResult> commit_and_answer(Jobs& jobs, Batch&& batch, Duration patience,
+                                        Instant& ended, OnStall on_stall);
   void handle_failed_commit(Jobs& jobs, const Status& why, ScriptTries& tries, Jobs& later);
   void retry_alone(ScriptJob job, const ScriptTries& tries, Jobs& later);
   void read_named(Jobs& jobs, ScriptTries& tries, Jobs& later);
