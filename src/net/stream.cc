@@ -35,6 +35,8 @@ constexpr int kWritesInARow = 8;
 constexpr size_t kDialledUnsentBytesMax = size_t{512} << 10;
 // Room for one read behind what is unread.
 constexpr size_t kReadBytes = size_t{16} << 10;
+// The same with TLS, where it must have room for a whole record.
+constexpr size_t kSealedReadBytes = kReadBytes + 256;
 constexpr Duration kHandshakeMax = std::chrono::seconds(10);
 // No event reports an acknowledgement, so the stream polls, at intervals that grow between these.
 constexpr Duration kAcknowledgementPollMin = std::chrono::milliseconds(1);
@@ -312,7 +314,12 @@ void Stream::Inside::read_start() {
 }
 
 void Stream::Inside::alloc(uv_buf_t* buffer) {
-  const std::span<char> memory = session ? loop.scratch() : room();
+  std::span<char> memory = room();
+  // The session keeps what a pause leaves unread, so it gets no more than a plain read would.
+  if (session) {
+    const size_t wanted = reading_into_space ? std::max(memory.size(), kSealedReadBytes) : SIZE_MAX;
+    memory = loop.scratch().first(std::min(wanted, loop.scratch().size()));
+  }
   *buffer =
       uv_buf_init(memory.data(), static_cast<unsigned>(std::min(memory.size(), size_t{1} << 30)));
 }
