@@ -107,7 +107,9 @@ AttemptRun::End AttemptRun::run_commands(MayRun may_run, RunOther run_other) {
 bool AttemptRun::run_data_command(const Command& command) {
   Reply reply(replies_.each[next_], call_.context.version);
   Written written;
-  if (!run_on_attempt(command, call_, progress_, written, reply)) return false;
+  const bool is_done = run_on_attempt(command, call_, progress_, written, reply);
+  trim_reply(progress_.pieces.empty() ? reply.output() : progress_.pieces.back());
+  if (!is_done) return false;
   if (written.answer != nullptr) replies_.unwritten.emplace_back(next_, std::move(written));
   bytes_ += progress_.bytes;
   if (!progress_.pieces.empty()) replies_.pieces.emplace_back(next_, std::move(progress_.pieces));

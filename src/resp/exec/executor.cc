@@ -267,7 +267,9 @@ bool Executor::answer_steps(BatchResult& result, Budget budget) {
                   " bytes: read less in one transaction");
       continue;
     }
-    if (!reply_from_capture(read, its, context_, progress_, lookups, reply)) break;
+    const bool is_done = reply_from_capture(read, its, context_, progress_, lookups, reply);
+    trim_reply(progress_.pieces.empty() ? reply.output() : progress_.pieces.back());
+    if (!is_done) break;
     captured_bytes_ += reply.output().size() + progress_.bytes;
     if (!progress_.pieces.empty()) {
       replies_.pieces.emplace_back(step.command, std::move(progress_.pieces));

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <string>
 #include <string_view>
 
 namespace ram::resp {
@@ -18,6 +19,14 @@ inline constexpr size_t kCopiesOfRequest = 3;
 
 inline constexpr std::string_view kNoClientMemory =
     "TRYAGAIN other clients hold the memory that this command needs; nothing was applied";
+inline constexpr std::string_view kRequestDiscarded =
+    "TRYAGAIN the request was discarded because it stayed unfinished while memory was short; "
+    "nothing was applied";
+
+// A grant pays for a reply's size, but a string that has grown may take twice as much.
+inline void trim_reply(std::string& reply) {
+  if (reply.capacity() - reply.size() > kSmallItemBytes + reply.size() / 8) reply.shrink_to_fit();
+}
 
 // The answer to a request for memory. It is refused if the line has stood still for too long.
 enum class Verdict : uint8_t { kGranted, kWaits, kRefused };

@@ -112,6 +112,8 @@ class Connection final : public Subscriber {
   size_t held_bytes() const;
   // Whether it may hold `more`, from the window or from a grant that needs no wait.
   bool may_hold(size_t more);
+  // The same for the large reply that was just written, to the output or to the last of `pieces`.
+  bool may_keep_reply(std::span<std::string> pieces = {});
   // Joins the line, and is run again when it is served. Only for its oldest command, which must ask
   // again then.
   Verdict wait_for_memory(size_t more);
@@ -264,8 +266,8 @@ class Connection final : public Subscriber {
   // What it has waited for. That stays granted while the pipeline is at the same position.
   size_t reserved_ = 0;
   Pipeline::Position reserved_for_;
-  size_t stretch_ =
-      0;  // the input that is read for a client that cannot read before it has written
+  // The input that is read for a client that cannot read before it has written.
+  size_t stretch_ = 0;
   bool is_in_line_ = false;
   bool has_job_ = false;
   bool is_refused_memory_ = false;  // until its command asks again

@@ -90,6 +90,12 @@ bool Connection::may_hold(size_t more) {
          account_->cover(bytes, /*may_overdraw=*/true);
 }
 
+bool Connection::may_keep_reply(std::span<std::string> pieces) {
+  if (!may_hold(0)) return false;
+  if (has_grant()) trim_reply(pieces.empty() ? output_.tail() : pieces.back());
+  return true;
+}
+
 Verdict Connection::ask_for_memory(size_t more) {
   count_memory();  // returns what earlier commands no longer need
   return may_hold(more) ? Verdict::kGranted : wait_for_memory(more);

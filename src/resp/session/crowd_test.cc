@@ -188,7 +188,7 @@ TEST_F(Crowd, AStalledUploadIsDiscardedAndItsConnectionStays) {
   wait(3);
   EXPECT_EQ(writer.replies(), "+OK\r\n");
   EXPECT_EQ(ask(sender, upload.substr(3 * kLarge / 2) + "EXISTS upload\r\n"),
-            "-" + std::string(kNoClientMemory) + "\r\n:0\r\n");
+            "-" + std::string(kRequestDiscarded) + "\r\n:0\r\n");
   EXPECT_NE(logged().find("discarded the unfinished request or transaction of clients=1"),
             std::string::npos);
 }

@@ -197,7 +197,7 @@ size_t DirectReads::answer(Reader& reader, const LeasedLookups& lookups) {
   Reply to(output.tail(), context.version);
   run_read(*read.command, call, to);
   if (call.is_paused || output.tail()[before] == '-' ||
-      (output.size() > small_end && !connection.may_hold(0))) [[unlikely]] {
+      (output.size() > small_end && !connection.may_keep_reply())) [[unlikely]] {
     output.truncate(before);
     if (call.is_paused) connection.pipeline().expect_long_read();
     return false;

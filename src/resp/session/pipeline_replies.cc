@@ -221,7 +221,7 @@ bool Pipeline::answer_read(Queued& read, std::optional<Taken>& taken) {
   const bool answered = reply([&](Reply& to) {
     run_read(*read.command, call, to);
     const size_t bytes = output_.size() - size_before + state.progress.bytes;
-    if (bytes <= kSmallItemBytes || connection_.may_hold(0)) [[likely]]
+    if (bytes <= kSmallItemBytes || connection_.may_keep_reply(state.progress.pieces)) [[likely]]
       return !call.is_paused;
     refused_bytes = call.is_paused ? 2 * bytes : bytes;
     output_.truncate(before);
@@ -232,8 +232,12 @@ bool Pipeline::answer_read(Queued& read, std::optional<Taken>& taken) {
     return repeat_read_later(refused_bytes);
   }
   if (!answered) {
-    if (!own_moment) slow_ = std::make_unique<Taken>(front_.node());
-    if (own_moment) slow_->lookups = lookups;
+    if (own_moment) {
+      slow_->lookups = lookups;
+    } else {
+      output_.truncate(before);  // frees the slice, which is written again
+      slow_ = std::make_unique<Taken>(front_.node());
+    }
     Detail::keep_long(slow_->moment);
     front_.again(connection_);
     return false;

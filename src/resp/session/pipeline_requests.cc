@@ -103,7 +103,7 @@ bool Pipeline::dispatch() {
   if (words.empty()) {
     if (parser_.is_oversized()) {
       const bool is_abandoned = parser_.error().empty();
-      if (!refuse(is_abandoned ? std::string(kNoClientMemory) : "ERR " + parser_.error())) {
+      if (!refuse(is_abandoned ? std::string(kRequestDiscarded) : "ERR " + parser_.error())) {
         return false;
       }
       if (const Command* const skipped = find_command(parser_.skipped_name())) {
