@@ -8,4 +8,4 @@ ram_layer(NAME api
   DEPENDS runtime options node machine value store changes channels owners base)
 # Alone, its helpers have one caller each and are inlined: tests/cost, "encode a SET".
 set_source_files_properties(batch.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
-ram_test(NAME api SOURCES batch_test.cc write_grouper_test.cc DEPENDS api)
+ram_test(NAME api SOURCES batch_test.cc call_waiter_test.cc write_grouper_test.cc DEPENDS api)

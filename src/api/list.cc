@@ -98,7 +98,7 @@ List::Popped wait_for_one(const List& list, Batch batch, std::optional<ListEnd> 
                           const WaitOptions& options) {
   if (Status refused = TableAccess::inside(list.table()).may_block(); !refused.ok()) return refused;
   const auto consumer = std::make_shared<OneElement>(list, std::move(batch), repair);
-  Waiter<Result<bool>> ended;
+  CallWaiter<Result<bool>> ended;
   const Waiting waiting = wait_for_keys(
       list.table(), consumer, {.keys = {list.key()}, .group = "list", .timeout = options.timeout},
       [&ended](Result<bool> served) { ended.set(std::move(served)); });

@@ -5,11 +5,11 @@
 #include <utility>
 
 #include "api/batch_access.h"
+#include "api/call_waiter.h"
 #include "api/node_inside.h"
 #include "api/server_port.h"
 #include "api/table_access.h"
 #include "base/limits.h"
-#include "base/waiter.h"
 #include "options/field_names.h"
 #include "value/answer.h"
 #include "value/operation.h"
@@ -96,7 +96,7 @@ Result<BatchResult> Node::Inside::commit(Batch batch, Instant deadline) {
   auto flushed_by = std::move(BatchAccess::flushed_by(batch));
   Result<HeadroomBuffer> transaction = BatchAccess::take(std::move(batch));
   if (!transaction.ok()) return transaction.status();
-  Waiter<Result<BatchResult>> waiter;
+  CallWaiter<Result<BatchResult>> waiter;
   runtime->submit({std::move(*transaction),
                    deadline,
                    [&waiter, &expected](const Status& status, const value::Reply* reply) {

@@ -15,9 +15,9 @@
 #include <utility>
 #include <vector>
 
+#include "api/call_waiter.h"
 #include "base/clock.h"
 #include "base/home_process.h"
-#include "base/waiter.h"
 #include "changes/index.h"
 #include "node/expiry/overdue_keys.h"
 #include "node/reads/read_path.h"
@@ -157,7 +157,7 @@ struct [[gnu::visibility("hidden")]] Node::Inside {
   template <class T, class Call>
   T wait_for(Call call) const {
     if (Status refused = may_block(); !refused.ok()) return refused;
-    Waiter<T> waiter;
+    CallWaiter<T> waiter;
     call([&waiter](T ended) { waiter.set(std::move(ended)); });
     return worded(waiter.wait());
   }

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "api/attempt_inside.h"
+#include "api/call_waiter.h"
 #include "api/hashed_lookups.h"
 #include "api/moment_access.h"
 #include "api/moment_inside.h"
@@ -18,7 +19,6 @@
 #include "api/table_access.h"
 #include "base/check.h"
 #include "base/reason.h"
-#include "base/waiter.h"
 #include "machine/record.h"
 #include "node/expiry/overdue_keys.h"
 #include "ram/detail_pipeline.h"
@@ -339,7 +339,7 @@ void Node::Inside::pass(const Passage& passage, ReadOptions options, node::Fence
 Status Node::Inside::pass(const Passage& passage, ReadOptions options) const {
   if (passage.open()) return {};
   if (Status refused = may_block(); !refused.ok()) return refused;
-  Waiter<Status> waiter;
+  CallWaiter<Status> waiter;
   pass(passage, options, [&waiter](const Status& status) { waiter.set(status); });
   return waiter.wait();
 }
