@@ -11,6 +11,7 @@
 #include "ram/attempt.h"
 #include "ram/moment.h"
 #include "ram/range_cursor.h"
+#include "value/collections/collection_prefetch.h"
 #include "value/collections/views.h"
 
 namespace ram {
@@ -26,6 +27,12 @@ Status table_is_not_ordered() {
 
 machine::KeyBounds bounds_of(const KeyRange& keys) {
   return {.lower = keys.lower(), .upper = keys.upper()};
+}
+
+void prefetch_collections(std::span<const RangeRow> rows) {
+  value::CollectionPrefetch prefetch;
+  for (const RangeRow& row : rows) prefetch.add_read(row.value, std::nullopt);
+  prefetch.run();
 }
 
 // Whether a range of `table` fails. RangeCursor::status() would count as the program's question,
@@ -102,6 +109,7 @@ void RangeCursor::read_more() {
     for (const std::string_view key : keys) {
       rows_.push_back({key, options_.keys_only ? View() : moment_->find(table_, key)});
     }
+    if (!options_.keys_only) prefetch_collections(rows_);
   } else {
     status_ = table_is_not_ordered();
   }

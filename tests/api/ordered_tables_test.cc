@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <future>
 #include <string>
 #include <thread>
@@ -46,6 +47,36 @@ class OrderedTable : public ::testing::Test {
   Node& node_ = cluster_[0];
   Table table_ = *node_.create_table("t", {.ordered = true});
 };
+
+// The hashes go from inline ones to trees of many leaves, and fill more than one batch of rows.
+TEST_F(OrderedTable, HasWholeCollectionsOfEverySizeInItsRows) {
+  const Keys keys = numbers(80);
+  const std::string value(100, 'v');
+  Batch batch;
+  for (size_t row = 0; row < keys.size(); ++row) {
+    for (size_t field = 0; field <= row; ++field) {
+      batch.hash(table_, keys[row]).set(keys[field], value);
+    }
+  }
+  for (const std::string& key : keys) batch.set(table_, "set").add(key + value);
+  batch.put(table_, "string", value);
+  ASSERT_TRUE(node_.commit(std::move(batch)).ok());
+
+  const Moment moment = node_.moment();
+  size_t rows = 0;
+  for (const RangeRow& row : moment.range(table_)) {
+    ++rows;
+    if (row.value.kind() != Kind::kHash) continue;
+    Keys fields;
+    row.value.for_each([&](const Element& field) {
+      fields.emplace_back(field.key);
+      return field.value == value;
+    });
+    std::sort(fields.begin(), fields.end());
+    EXPECT_EQ(fields, numbers(static_cast<int>(rows)));
+  }
+  EXPECT_EQ(rows, keys.size() + 2);
+}
 
 TEST_F(OrderedTable, IsWalkedInBothDirections) {
   EXPECT_FALSE(table_.first()->has_value());

@@ -101,6 +101,14 @@ class PackedMembers {
   return copies == nullptr ? Element{.key = key} : packed_member(bytes, *rank, copies);
 }
 
+// A walk asks for its second leaf only when it has read the first. So a record of a few leaves
+// would wait for memory twice.
+void prefetch_few_leaves(const tree::Node& root) {
+  constexpr size_t kLeavesMax = 4;
+  if (root.level != 1 || root.slots > kLeavesMax) return;
+  for (size_t i = 0; i < root.slots; ++i) tree::prefetch(root.inner().children()[i]);
+}
+
 template <class IsBelow>
 uint64_t count_inline(InlineReader reader, IsBelow is_below) {
   uint64_t count = 0;
@@ -250,6 +258,7 @@ void View::visit(uint64_t first, Direction direction, void* each, Call with) con
     return;
   }
   if (direction == Direction::kForward) {
+    if (is_tree_ && kind_ == Kind::kHash) value::prefetch_few_leaves(*Views::tree_of(*this).root);
     return value::walk_forward(*this, first, [=](const Element& one) { return with(each, one); });
   }
   if (is_tree_) {
