@@ -42,6 +42,9 @@ function(ram_unity target)
   if(RAM_SANITIZE OR "LARGE" IN_LIST ARGN)
     set(size 48)
   endif()
+  if(RAM_PREVIEW)
+    set(size 0)  # the whole target
+  endif()
   set_target_properties(${target} PROPERTIES UNITY_BUILD ${RAM_UNITY}
                         UNITY_BUILD_BATCH_SIZE ${size})
   ram_compile_edited_sources_alone(${target})

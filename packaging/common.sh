@@ -35,6 +35,9 @@ check_build() {
     fail "$build has no built server; build it there, or name no build directory"
   grep -qxF "CMAKE_PROJECT_VERSION:STATIC=$version" "$build/CMakeCache.txt" ||
     fail "$build is not a build of version $version; build it again"
+  ! grep -qx 'RAM_PREVIEW:BOOL=ON' "$build/CMakeCache.txt" ||
+    fail "$build is the unoptimised build of ./run --preview; run ./run build, and name" \
+      'build/release'
   [[ ! -s $build/edited_sources.txt ]] ||
     fail "./test --only has left $build with edits that its server may lack;" \
       'run ./run build'

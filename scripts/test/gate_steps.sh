@@ -10,7 +10,8 @@ gate-clusters 28  real clusters under faults, most at a quarter of their rounds
 gate-protocol 24  every write, job queues, the long Erlang suites, generated commands, ioredis
 gate-tsan     12  the server under the thread sanitizer, with three I/O threads
 gate-package  18  the Debian packages from source, in a Debian 13 root
-macos          7  the library and the NIF compile for macOS'
+macos          7  the library and the NIF compile for macOS
+preview        5  ./run --preview: its labels and refusals, the quick start and the tutorial'
 mapfile -t gate_steps < <(awk 'NF { print $1 }' <<<"$gate_table")
 
 # Prints what differs from HEAD. The record of passes is no input of any test.
@@ -104,4 +105,12 @@ step_gate_tsan() {
 step_gate_package() {
   run_command tests/platforms/debian13-package
   end platforms
+}
+
+step_preview() {
+  if build_preset release ram; then
+    run_command ./run build --preview
+    run_command /usr/bin/python3 -B tests/docs/test_preview.py -v
+  fi
+  end
 }

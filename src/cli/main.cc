@@ -9,13 +9,13 @@
 
 #include "base/ascii.h"
 #include "base/own_descriptors.h"
+#include "base/preview.h"
 #include "cli/common/output.h"
 #include "cli/common/renamed_flags.h"
 #include "cli/common/usage_error.h"
 #include "cli/common/verb.h"
 #include "cli/serve/log_lines.h"
 #include "options/spelling.h"
-#include "ram/version.h"
 
 namespace ram::cli {
 namespace {
@@ -93,7 +93,7 @@ int run(int argc, char** argv) {
   CLI::App ram(kAbout, "ram");
   ram.footer(kExamples);
   ram.require_subcommand(1);
-  ram.set_version_flag("-v,--version", "ram " + std::string(kVersion));
+  ram.set_version_flag("-v,--version", name_and_version());
   const std::vector<Verb> verbs = {
       add_serve(ram), add_status(ram),  add_leave(ram),  add_evict(ram), add_transfer(ram),
       add_raise(ram), add_recover(ram), add_dump(ram),   add_load(ram),  add_shard(ram),

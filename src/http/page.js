@@ -339,7 +339,7 @@ function show(data) {
     if (data.status.shard && event.kind === 'current') event.kind = 'caught-up';
   }
   say(...newsOf(data), [...data.reasons, ...notesOf(data)]);
-  put($('name'), data.status.name);
+  put($('name'), data.status.name + (data.status.build ? ` (${data.status.build})` : ''));
   showFigures(data);
   chart.show(data.at_ms, data.pulse, data.events);
   showNodes(data);

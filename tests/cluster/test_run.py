@@ -3,6 +3,7 @@
 import os
 import pathlib
 import re
+import shlex
 import shutil
 import signal
 import subprocess
@@ -65,6 +66,19 @@ class Run(unittest.TestCase):
                            for pattern in (r"export PATH=\S+", r"ram status 127\S+"))
         self.assertIn("3 members", subprocess.check_output(
             ["bash", "-c", script], cwd="/", text=True, env=nodes.ENVIRONMENT))
+
+    def test_a_preview_prints_its_own_path_and_the_command_that_starts_it_again(self):
+        (self.tree / "build/release").rename(self.tree / "build/preview")
+        run, output = self.start("--preview", "--nodes", "1", "--data-dir", "my data")
+        script = re.search(r"export PATH=\S+", output)[0] + "; command -v ram"
+        self.assertEqual(subprocess.check_output(["bash", "-c", script], text=True),
+                         f"{self.tree}/build/preview/ram\n")
+        self.assertEqual(cli(6371, "SET", "color", "green"), "OK")
+        run.terminate()
+        self.assertEqual(run.wait(nodes.PATIENCE), 0)
+        _, output = self.start(*shlex.split(re.search(r"again: \./run (.*)", output)[1]))
+        self.assertNotRegex(output, r"(?m)^n2 ")
+        self.assertEqual(cli(6371, "GET", "color"), "green")
 
     def test_a_quiet_run_says_why_a_node_has_failed(self):
         (self.tree / "file").touch()

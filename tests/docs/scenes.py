@@ -155,6 +155,7 @@ class Scene:
         """`URL` is a repository with the real ./run, in which the build is already done."""
         tree = self.directory() / "URL"
         for name, target in (("build/release/ram", self.programs / "ram"),
+                             ("build/preview/ram", self.programs / "ram"),
                              ("build/release/examples", BUILD / "examples"),
                              ("scripts/install_packages", shutil.which("true"))):
             (tree / name).parent.mkdir(parents=True, exist_ok=True)

@@ -308,7 +308,8 @@ std::string StatusReport::summary() const {
   const auto row = [&rows](const char* name, std::string text) {
     rows.push_back({name, std::move(text)});
   };
-  row("node", status_.text("name") + ", version " + status_.text("version") + ", up " +
+  row("node", status_.text("name") + ", version " + status_.text("version") +
+                  in_brackets(status_.text("build")) + ", up " +
                   duration_of(status_.number("uptime_ms")));
   if (!status_.text("health").empty()) row("health", health_line());
   // What the node waits for appears once: in the reason no-quorum, or else in its own row.

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/named_thread.h"
+#include "base/preview.h"
 #include "cli/bench/bench_shards.h"
 #include "cli/bench/server_usage.h"
 #include "cli/client/resp_client.h"
@@ -108,12 +109,21 @@ struct Servers {
   bool has_cluster_mode = false;
 };
 
+Status refuse_preview(const std::string& what) {
+  return Status::unavailable(what +
+                             " is an unoptimised build, so its speed says nothing about ram; start "
+                             "the nodes with ./run, without --preview, and use build/release/ram");
+}
+
 Status add_servers(const BenchPlan& plan, const std::vector<std::string>& addresses,
                    Servers& servers) {
   for (size_t i = 0; i < addresses.size() && servers.processes; ++i) {
     Result<RespClient> client = RespClient::connect(addresses[i], kSetupTimeout, plan.credentials);
     if (!client.ok()) return client.status();
     const Result<RespValue> info = client->call({"INFO", "server"});
+    if (info.ok() && info->text.find(kPreviewLabel) != std::string::npos) {
+      return refuse_preview(addresses[i]);
+    }
     // A user that may not run INFO can still be a client of a cluster.
     servers.has_cluster_mode |= info.ok() ? info->text.find("_mode:cluster") != std::string::npos
                                           : reason_of(info.status()) == Reason::kNoPermission;
@@ -172,6 +182,7 @@ Status reserve_descriptors(const BenchPlan& plan, size_t shards) {
 Result<BenchResult> run_bench(
     const BenchPlan& plan,
     const std::function<void(std::string_view what, uint64_t answers)>& tell) {
+  if (kIsPreview) return refuse_preview("this program");
   Servers servers;
   const Result<BenchShards> shards = survey_servers(plan, servers);
   if (!shards.ok()) return shards.status();

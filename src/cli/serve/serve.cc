@@ -22,6 +22,7 @@
 #include "base/log_format.h"
 #include "base/memory_room.h"
 #include "base/memory_shares.h"
+#include "base/preview.h"
 #include "base/reason.h"
 #include "base/stderr_log.h"
 #include "base/timeouts.h"
@@ -69,6 +70,17 @@ int fail_to_start(const Status& status, const OptionSources& sources) {
   return fail_within(is_usage ? kWrongUsage : kFailed, sources.attributed(status.message()));
 }
 
+// So that nobody deploys a preview by mistake.
+Status check_preview_is_local(const ServeOptions& options) {
+  for (const server::Listening& part : server::listeners_of(options)) {
+    if (!split_host_port(part.address) || is_on_loopback(part.address)) continue;
+    return Status::invalid("--" + std::string(part.option) + ": " + part.address +
+                           " is not on loopback, and this unoptimised build listens only there; "
+                           "./run build makes the optimised one, build/release/ram");
+  }
+  return {};
+}
+
 // What each option says by itself. The node and its front check the rest.
 Status check(const ServeOptions& options) {
   for (const OptionRow& row : option_table()) {
@@ -95,6 +107,7 @@ Status check(const ServeOptions& options) {
         std::string(options.rename ? "rename" : "adopt-options") +
         ": it applies only to a node that resumes from its disk; add --data-dir");
   }
+  if (Status bad = kIsPreview ? check_preview_is_local(options) : Status(); !bad.ok()) return bad;
   return check_ranges(options);
 }
 
@@ -212,9 +225,8 @@ std::unique_ptr<DumpBootstrap> found_from_dump(Node& node, const ServeOptions& o
 
 // Tells people where this node is.
 void announce(const Node& node, const resp::Server& front, const ServeOptions& options) {
-  const std::string banner = "ram " + std::string(kVersion) + ": node " + node.name() +
-                             " (process " + std::to_string(getpid()) + ") serves clients on " +
-                             front.address() +
+  const std::string banner = name_and_version() + ": node " + node.name() + " (process " +
+                             std::to_string(getpid()) + ") serves clients on " + front.address() +
                              (options.tls_listen.empty() ? "" : ", with TLS on ") +
                              front.tls_address() + " and peers on " + node.address();
   if (!write_within(kLogFlushMax, STDOUT_FILENO, formatted_line(Severity::kInfo, banner))) {

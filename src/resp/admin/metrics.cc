@@ -5,6 +5,7 @@
 #include <cstdio>
 
 #include "api/server_port.h"
+#include "base/preview.h"
 #include "ram/attempt.h"
 #include "resp/admin/health.h"
 #include "resp/admin/server_info.h"
@@ -268,6 +269,11 @@ constexpr Metric kMetrics[] = {
     {.name = "version", .section = Section::kServer, .redis = "ram_version",
      .measure = Measure::kText, .help = "The version of ram.",
      .of_node = field<&NodeStatus::version>},
+#ifdef RAM_PREVIEW
+    {.name = "build", .section = Section::kServer, .redis = "ram_build",
+     .measure = Measure::kText, .help = "Only a preview has this field.",
+     .of_node = [](const NodeStatus&) { return value_of(kPreviewLabel); }},
+#endif
     {.name = "io_threads", .section = Section::kServer, .redis = "io_threads",
      .help = "Threads that serve Redis clients (`--io-threads`).",
      .of_server =
