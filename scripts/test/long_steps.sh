@@ -204,8 +204,14 @@ step_packages() {
 }
 
 step_machine() {
+  local older=()
   if build_preset release ram ram_library; then
-    run_command tests/machine/run build/release
+    # For other users the rehearsal is skipped.
+    if ((EUID == 0)); then
+      run_command python3 -B tests/cluster/released.py --package
+      [[ ! -f $(tail -n 1 "$out") ]] || older=(--upgrade-from "$(tail -n 1 "$out")")
+    fi
+    run_command tests/machine/run build/release "${older[@]}"
     grep -E '^(== |  (peak|resident|after))' "$out" || true
   fi
   end rehearsals

@@ -1,5 +1,6 @@
 """`ram` as it was released, for tests of upgrades: built from its commit, once, below the user's
-cache folder. `released.py [VERSION]` builds it ahead of the tests."""
+cache folder. `released.py [VERSION]` builds it ahead of the tests. `released.py --package` builds
+the Debian package of the newest release."""
 
 import collections
 import fcntl
@@ -15,7 +16,7 @@ sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "scripts"))
 import user_cache  # noqa: E402
 from releases import COMMITS  # noqa: E402
 
-# `./test checks` builds this one. Only `./test long` may use the others.
+# `./test checks` builds this one. Only long tests may use the others.
 LAST = "0.6.0"
 SOURCE = pathlib.Path(os.environ.get("RAM_SOURCE_DIR", "."))
 BUILD = pathlib.Path(os.environ.get("RAM_BUILD_DIR", "build/release"))
@@ -89,25 +90,48 @@ def _build(version, work, lock):
     return work / "build" / "ram"
 
 
-def binary(version=LAST):
-    """The path of the program. Takes minutes when it is not there yet. Raises Missing or Broken."""
+def _pack(version, work, lock):
+    """With the release's own units, settings and maintainer scripts."""
+    build = _build(version, work, lock).parent
+    _run([work / "source/packaging/deb", "--output", work / "packages", build], lock)
+    (deb,) = (work / "packages").glob("ram_*.deb")
+    # Until the next release, this tree has the same number, and apt would see no upgrade.
+    tree = work / "package"
+    shutil.rmtree(tree, ignore_errors=True)
+    _run(["dpkg-deb", "--raw-extract", deb, tree], lock)
+    _run(["sed", "-i", "/^Version:/s/$/~released/", tree / "DEBIAN/control"], lock)
+    _run(["dpkg-deb", "-Znone", "--build", tree, work / "ram.deb"], lock)
+    return work / "ram.deb"
+
+
+def _cached(version, name, make):
     home = CACHE / COMMITS[version]
-    program = home / "ram"
-    if program.exists():
-        return str(program)
+    product = home / name
+    if product.exists():
+        return str(product)
     home.mkdir(parents=True, exist_ok=True)
     with open(home / "lock", "wb") as lock:
         print(f"building ram {version} in {home}", file=sys.stderr, flush=True)
         fcntl.flock(lock, fcntl.LOCK_EX)
-        if not program.exists():
-            _build(version, home / "work", lock).rename(program)
+        if not product.exists():
+            make(version, home / "work", lock).rename(product)
             shutil.rmtree(home / "work")
-    return str(program)
+    return str(product)
+
+
+def binary(version=LAST):
+    """The path of the program. Takes minutes when it is not there yet. Raises Missing or Broken."""
+    return _cached(version, "ram", _build)
+
+
+def package():
+    """The same for the Debian package of the newest release."""
+    return _cached(list(COMMITS)[-1], "ram.deb", _pack)
 
 
 if __name__ == "__main__":
     try:
-        print(binary(*sys.argv[1:]))
+        print(package() if sys.argv[1:] == ["--package"] else binary(*sys.argv[1:]))
     except Missing as why:
         print(f"SKIPPED: the released version cannot be had here: {why}")
     except Broken as why:

@@ -2,11 +2,21 @@
 
 import concurrent.futures
 import pathlib
+import subprocess
 import tempfile
 import unittest
 from unittest import mock
 
 import released
+
+# Stands in for `packaging/deb --output FOLDER BUILD`.
+PACK = """#!/bin/sh -e
+umask 022
+mkdir -p "$2/tree/DEBIAN"
+cp "$3/ram" "$2/tree"
+printf 'Package: ram\\nVersion: 9.0.0\\nArchitecture: all\\n' >"$2/tree/DEBIAN/control"
+dpkg-deb --build "$2/tree" "$2/ram_9.0.0.deb"
+"""
 
 
 class Released(unittest.TestCase):
@@ -15,13 +25,14 @@ class Released(unittest.TestCase):
         self.enterContext(mock.patch.multiple(released, SOURCE=self.home / "no repository",
                                               CACHE=self.home))
 
-    def build_with(self, script):
-        source = self.home / released.COMMITS[released.LAST] / "work" / "source"
+    def build_with(self, script, version=released.LAST):
+        source = self.home / released.COMMITS[version] / "work" / "source"
         source.mkdir(parents=True, exist_ok=True)
         (source / "script").write_text(script)
         (source / "CMakeLists.txt").write_text(
             "cmake_minimum_required(VERSION 3.25)\nproject(x NONE)\n"
             "add_custom_target(ram sh ${PROJECT_SOURCE_DIR}/script)\n")
+        return source
 
     def test_without_the_commit_it_is_missing(self):
         self.assertRaises(released.Missing, released.binary)
@@ -31,6 +42,18 @@ class Released(unittest.TestCase):
         self.assertRaisesRegex(released.Broken, "on purpose", released.binary)
         self.build_with("echo whole >ram")
         self.assertEqual(pathlib.Path(released.binary()).read_text(), "whole\n")
+
+    def test_the_package_is_the_newest_releases_own_and_older_than_this_tree(self):
+        self.enterContext(mock.patch.dict(released.COMMITS, {"9.0.0": "newest"}))
+        source = self.build_with("echo released >ram", "9.0.0")
+        (source / "packaging").mkdir()
+        (source / "packaging/deb").write_text(PACK)
+        (source / "packaging/deb").chmod(0o755)
+        deb = released.package()
+        version = subprocess.check_output(["dpkg-deb", "--field", deb, "Version"], text=True)
+        subprocess.run(["dpkg", "--compare-versions", version.strip(), "lt", "9.0.0"], check=True)
+        subprocess.run(["dpkg-deb", "--extract", deb, self.home / "unpacked"], check=True)
+        self.assertEqual((self.home / "unpacked/ram").read_text(), "released\n")
 
     def test_concurrent_callers_share_one_build(self):
         builds = self.home / "builds"
