@@ -13,7 +13,7 @@ maxMemory: 512MiB
 # The most clients of each pod (--max-clients), and how many of them may be backed up at once.
 connections: 10000
 backedUpConnections: 200
-# The container's memory. Empty: derived from the three values above.
+# The container's memory. Empty: derived from the three values above, and options.watch-history.
 memory: ""
 # A request. There is no limit, because throttling delays heartbeats.
 cpu: 500m

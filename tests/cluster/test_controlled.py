@@ -52,6 +52,19 @@ class StayWhileNeeded(unittest.TestCase):
         # PATIENCE is shorter than their timeout.
         self.assertEqual(stop_together(cluster), [0, 0, 0])
 
+    def test_of_five_voters_it_may_go_once_the_dead_ones_are_evicted(self):
+        *dead, stopping, remaining, _ = self.nodes.cluster(5, PATIENT)
+        for node in dead:
+            node.kill()
+        stopping.process.send_signal(signal.SIGTERM)
+        stopping.wait_logged("keeps voting")
+        wait_status(stopping, "health_advice", "ram evict")
+        for node in dead:
+            nodes.wait_until(lambda: nodes.run("evict", node.name, address_of(remaining))[0] == 0,
+                             f"{node.name} is evicted")
+        self.assertEqual(stopping.process.wait(nodes.PATIENCE), 0)
+        ask(remaining, "SET", "key", "value")
+
     def test_at_the_timeout_it_exits_with_0_and_keeps_its_data(self):
         dead, stopping, remaining = self.nodes.cluster(3)
         dead.kill()

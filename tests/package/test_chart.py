@@ -31,6 +31,7 @@ REFUSED = {
     "maxMemory=0.5MiB": "at least 1MiB",
     "memory=878Mi": "maxMemory and connections need 879MiB",
     "maxMemory=1GiB,memory=1GiB": "need 1596MiB",
+    "memory=1GiB,options.watch-history=1GiB": "options.watch-history need 1903MiB",
     "storage=2Gi": "maxMemory needs 2760MiB",
     "durable=false,storageClass=fast": "no effect with durable=false",
     "connections=0": "connections",

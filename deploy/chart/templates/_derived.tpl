@@ -51,7 +51,8 @@
   {{- $history := get .Values.options "watch-history" | default 0 | toString }}
   {{- if ne $history "0" }}{{ $history = include "ram.mebibytes" (list "options.watch-history" $history) }}{{ end }}
   {{- $needed := addf (mulf (include "ram.maxMemory" .) 1.4) 64 (divf $kibibytes 1024) $history | ceil | int64 }}
-  {{- include "ram.atLeast" (list "memory" .Values.memory $needed "maxMemory and connections need") }}
+  {{- include "ram.atLeast" (list "memory" .Values.memory $needed
+        (ternary "maxMemory and connections need" "maxMemory, connections and options.watch-history need" (eq $history "0"))) }}
 {{- end }}
 
 {{/* The size of a volume, by the rule in docs/operating/plan.md#persistence. A StatefulSet cannot

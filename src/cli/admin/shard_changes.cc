@@ -76,9 +76,14 @@ class CopyCheck {
  private:
   Status unreachable(const ShardCopy& copy, const Status& why, Duration patience) {
     const auto now = std::chrono::steady_clock::now();
-    if (!failing_since_ || failing_ != copy.name) failing_since_ = now;
+    if (!failing_since_ || failing_ != copy.name) {
+      failing_since_ = now;
+      patience_ = {};
+    }
     failing_ = copy.name;
-    const bool gives_up = why.code() == Code::kInvalid || now - *failing_since_ >= patience;
+    // A name that did not resolve may next lead to an old address, which another pod has taken.
+    patience_ = std::max(patience_, patience);
+    const bool gives_up = why.code() == Code::kInvalid || now - *failing_since_ >= patience_;
     const bool is_silent = reason_of(why) == Reason::kNobodyListens;
     return {
         gives_up ? Code::kInvalid : Code::kUnavailable,
@@ -92,6 +97,7 @@ class CopyCheck {
   ShardNotes notes_;
   std::string failing_;
   std::optional<std::chrono::steady_clock::time_point> failing_since_;
+  Duration patience_{};
 };
 
 Status check_has_slots(const ShardReport& report) {

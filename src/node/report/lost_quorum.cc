@@ -92,8 +92,8 @@ std::string Reporter::why_no_quorum(Instant now) const {
 
 // For the reason voter-unreachable. Empty: the usual advice holds.
 std::string Reporter::advice_for_empty_voters(Instant now) const {
-  // Removing a missing voter does not give the remaining ones a quorum without this node.
-  if (!membership_.staying().waiting_for().empty()) {
+  // The usual advice names `ram evict`. Of three voters that leaves two, which need each other.
+  if (!membership_.staying().waiting_for().empty() && node_.replica().latest().voters() <= 3) {
     return "start the missing voters again, or repair the network, before this node's "
            "--leave-timeout; otherwise the cluster stops until a voter is back";
   }
