@@ -11,6 +11,9 @@ class KeyEventsTest : public FrontTest {
   // The events that a command causes, such as "set a, expire a".
   std::string told(std::string_view line) {
     ask(asking, std::string(line) + "\r\n");
+    return new_events();
+  }
+  std::string new_events() {
     std::string all;
     std::string_view bytes = heard = listening.replies();
     constexpr std::string_view kChannel = "\r\n__keyevent@0__:";
@@ -84,17 +87,22 @@ TEST_F(KeyEventsTest, TransactionsAndScriptsTellTheSame) {
   EXPECT_EQ(told("RAM.ONCE token SETRANGE b 0 y"), "setrange b");
 }
 
+// A collection is restored by several commands, and a TTL by one more.
 TEST_F(KeyEventsTest, RestoringIsOneEvent) {
-  ask(asking, "SET a 1\r\n");
-  std::string dumped = ask(asking, "DUMP a\r\n");
-  dumped = dumped.substr(dumped.find("\r\n") + 2);
-  dumped.resize(dumped.size() - 2);
-  listening.replies();
-  EXPECT_EQ(ask(asking, request({"RESTORE", "r", "90000", dumped})), "+OK\r\n");
-  EXPECT_NE(listening.replies().find("__keyevent@0__:restore\r\n$1\r\nr\r\n"), std::string::npos);
-  EXPECT_EQ(ask(asking, request({"RAM.IN", "0", "RESTORE", "r", "0", dumped, "REPLACE"})),
-            "+OK\r\n");
-  EXPECT_NE(listening.replies().find("__keyevent@0__:restore\r\n"), std::string::npos);
+  set("EA");
+  for (const std::string_view line : {"SET a 1", "RPUSH a x y", "XADD a 1-1 f v"}) {
+    SCOPED_TRACE(line);
+    told("FLUSHALL");
+    told(line);
+    std::string dumped = ask(asking, "DUMP a\r\n");
+    dumped = dumped.substr(dumped.find("\r\n") + 2);
+    dumped.resize(dumped.size() - 2);
+    EXPECT_EQ(ask(asking, request({"RESTORE", "r", "90000", dumped})), "+OK\r\n");
+    EXPECT_EQ(new_events(), "restore r");
+    EXPECT_EQ(ask(asking, request({"RAM.IN", "0", "RESTORE", "r", "0", dumped, "REPLACE"})),
+              "+OK\r\n");
+    EXPECT_EQ(new_events(), "restore r");
+  }
 }
 
 TEST_F(KeyEventsTest, ExpiryIsPublished) {
