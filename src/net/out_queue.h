@@ -25,9 +25,11 @@ class OutQueue {
 
   bool empty() const { return bytes_ == 0; }
   size_t bytes() const { return bytes_; }
-  // Sent already, but kept until the rest of their piece is sent.
+  // What the first piece takes beyond bytes(): its part that was sent, and its spare capacity.
   size_t retained_bytes() const {
-    return front_sent_ > 0 && !pieces_.front().counts_as_shared ? front_sent_ : 0;
+    if (pieces_.empty() || pieces_.front().counts_as_shared) return 0;
+    const std::string& own = pieces_.front().own;
+    return front_sent_ + (own.empty() ? 0 : own.capacity() - own.size());
   }
   // Those of bytes() that others may hold as well.
   size_t shared_bytes() const { return shared_bytes_; }

@@ -118,7 +118,7 @@ ram_cluster_test(light_info)
 ram_cluster_test(stalled_clients LABELS more)
 ram_cluster_test(crowds LABELS more)
 ram_cluster_test(crowds_long FILE crowds CASES Generated LABELS long TIMEOUT 3300
-                 ENVIRONMENT RAM_CROWDS=3-100,1045,1047)
+                 ENVIRONMENT RAM_CROWDS=3-100,1045,1047,2039,2051)
 # Other tests would starve the clients, which then look stalled.
 set_tests_properties(cluster_crowds cluster_crowds_long PROPERTIES RUN_SERIAL ON)
 # Debian's Python has redis-py.

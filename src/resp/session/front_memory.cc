@@ -26,6 +26,10 @@ constexpr Duration kTakingPause = std::chrono::milliseconds(50);
 constexpr size_t kProgramBytes = size_t{32} << 20U;
 // So the replies of an ordinary turn cause no write to memory that the threads share.
 constexpr size_t kPublishedStep = size_t{64} << 10U;
+// What a connection may fill without asking: its small buffers, and part of its socket's. The
+// sizing rule has a term of its own for more connections than these.
+constexpr size_t kUnaskedBytes = size_t{96} << 10U;
+constexpr size_t kConnectionsInRoom = 200;
 // A client that holds less is never closed for need.
 constexpr size_t kTakenBytesMin = size_t{128} << 10U;
 
@@ -56,6 +60,10 @@ ClientBudget divide(size_t share, size_t bytes) {
   return {.share = share,
           .for_speed = std::min(bytes / 3, kClientsUnreadBytesMax),
           .pool = bytes / 3 * 2};
+}
+
+bool is_ample(const FrontOptions& options, size_t clients, const ClientBudget& budget) {
+  return clients * kCopiesOfRequest * options.reply_bytes_max <= budget.pool;
 }
 
 }  // namespace front_memory
@@ -103,12 +111,20 @@ FrontMemory::FrontMemory(ServerState& server, const FrontOptions& options, const
       lent_(server.totals().lent_bytes),
       sockets_(server.totals().socket_bytes) {}
 
+// Sockets fill after the grants were made, so a measurement would see them too late.
 void FrontMemory::adopt(const ClientBudget& budget) {
+  namespace here = front_memory;
+  const size_t clients = connections_.size() * server_.front_count();
+  const size_t unasked = std::min(clients, here::kConnectionsInRoom) * here::kUnaskedBytes;
+  const size_t own = here::own_memory(options_) + lent_.published() + lent_.others();
+  const ClientBudget most = here::divide(budget.share, here::minus(own, unasked));
   budget_ = budget;
+  budget_.for_speed = std::min(budget.for_speed, most.for_speed);
+  budget_.pool = std::min(budget.pool, most.pool);
   grants_.set_bounds(
-      {.pool = budget.pool, .lendable = budget.lendable, .overdraft_max = budget.overdraft_max});
+      {.pool = budget_.pool, .lendable = budget_.lendable, .overdraft_max = budget_.overdraft_max});
   update_window();
-  on_added();
+  is_ample_ = here::is_ample(options_, clients, budget_);
 }
 
 void FrontMemory::update_window() {
@@ -125,12 +141,18 @@ void FrontMemory::on_options_changed() {
 void FrontMemory::count_buffered(Count& count, size_t bytes) {
   buffered_ = buffered_ - count.buffered + bytes;
   count.buffered = bytes;
+  // At once, or in a burst each thread would spend all that is there for speed.
+  all_.publish((buffered_ + channels_.unread_bytes()) & ~(front_memory::kPublishedStep - 1));
+  all_.refresh();
+  is_active_ |= all_.published() > 0;
   update_window();
 }
 
 void FrontMemory::on_added() {
-  const size_t clients = connections_.size() * server_.front_count();
-  is_ample_ = clients * kCopiesOfRequest * options_.reply_bytes_max <= budget_.pool;
+  // Otherwise a review soon counts the new client, and must not be undone meanwhile.
+  if (!is_active_ && grants_.granted() + all_.others() == 0) adopt(ClientBudget::at_rest(options_));
+  is_ample_ =
+      front_memory::is_ample(options_, connections_.size() * server_.front_count(), budget_);
 }
 
 void FrontMemory::on_removed(Connection& connection) {
@@ -233,7 +255,9 @@ void FrontMemory::take_back(Instant now, ClientMemory::Need need) {
     }
   }
   std::ranges::stable_sort(holders, std::greater(), [](const Holder& holder) {
-    return std::tuple(!holder.holding.has_more_to_lose, holder.holding.is_stalled, holder.bytes);
+    // A client that waits for memory may read once it has written its pipeline.
+    return std::tuple(!holder.holding.has_more_to_lose, holder.holding.is_stalled,
+                      !holder.connection->waits_for_memory(), holder.bytes);
   });
   // Otherwise another front has larger holders.
   const bool has_most = lent_.published() >= all_lent / server_.front_count();
@@ -241,9 +265,13 @@ void FrontMemory::take_back(Instant now, ClientMemory::Need need) {
     if (holding.has_more_to_lose && all_lent <= budget_.share) break;
     const bool is_awaited = (need.from_pool > 0 && holding.has_grant) ||
                             (need.to_borrow > 0 && !connection->waits_for_memory());
-    const bool is_needed = holding.is_stalled
-                               ? short_by > 0 || is_awaited
-                               : short_by > 0 && has_most && all_lent > budget_.share;
+    // A loan left the margin for other clients, so it stands while they only use that. Messages
+    // grow without asking, and need the margin to stay free.
+    const bool is_recalled = budget_.is_overdrawn || need.to_overdraw > 0 ||
+                             connection->client().listens() || connection->client().has_cache;
+    const bool is_needed =
+        holding.is_stalled ? short_by > 0 || is_awaited
+                           : short_by > 0 && has_most && all_lent > budget_.share && is_recalled;
     if (!is_needed || !connection->give_back_memory(holding)) continue;
     // A message is freed with the last of its subscribers, so each stands for a part.
     const size_t sharers =
