@@ -96,6 +96,10 @@ Term bytes_result(ErlNifEnv* env, std::string_view value) {
   return bytes != kNoTerm ? bytes : atoms.wait;
 }
 
+Term presence_result(ErlNifEnv* /*env*/, std::string_view /*value*/) {
+  return atoms.ok;
+}
+
 enum class TableType : uint8_t { kSet, kOrderedSet, kBag, kDuplicateBag, kOther };
 
 TableType type_of(std::string_view definition) {
@@ -117,16 +121,18 @@ TableType type_of(std::string_view definition) {
 
 // A miss counts only in a table that encodes its keys as a set does. Returns `error` if one
 // snapshot shows both, and otherwise `none`. Requires that the key has passed the lease's check.
-[[gnu::noinline]] Term confirm_miss(std::string_view table, std::string_view key,
-                                    bool needs_lease) {
+[[gnu::noinline]] Term confirm_miss(std::string_view table, std::string_view key, bool needs_lease,
+                                    bool accepts_bag) {
   const PinnedNode node;
   const bool is_own_key = !table.empty() && table.front() != kEscape;  // in the catalog
   if (!node || !is_own_key) return atoms.none;
   if (needs_lease && !node->may_read(kBeamCatalog, table)) return atoms.none;
   const Moment moment = node->moment();
   const std::string_view definition = definition_in(moment, table);
-  const bool is_set = definition.empty() || type_of(definition) == TableType::kSet;
-  return is_set && !moment.peek(table, key).exists() ? atoms.error : atoms.none;
+  const TableType type = definition.empty() ? TableType::kSet : type_of(definition);
+  const bool is_bag = type == TableType::kBag || type == TableType::kDuplicateBag;
+  const bool counts = type == TableType::kSet || (is_bag && accepts_bag);
+  return counts && !moment.peek(table, key).exists() ? atoms.error : atoms.none;
 }
 
 using MakeResult = Term (*)(ErlNifEnv* env, std::string_view value);
@@ -163,7 +169,7 @@ Term fetch_key(ErlNifEnv* env, std::string_view table, Term key, bool needs_leas
   }
   const Term result = fetch_encoded<kMakeResult>(env, table, encoded, needs_lease);
   if (result != atoms.error || table == kDefaultTable) return result;
-  return confirm_miss(table, encoded, needs_lease);
+  return confirm_miss(table, encoded, needs_lease, /*accepts_bag=*/kMakeResult == presence_result);
 }
 
 // A linearizable read of one row of a table of ram_ets. It reads the table's definition at the
@@ -194,7 +200,8 @@ class RowRead {
   std::string_view encoded_key() const { return encoder_.key(); }
 
  private:
-  // For what try_leased_read() declines: a row that is stored in pages, or a write during the read.
+  // For what try_leased_read() declines, such as a row that is stored in pages, or a write during
+  // the read. For an overdue row, may_read() starts its removal.
   [[gnu::noinline]] bool run_in_steps(const Node& node, Use use) {
     if (!type_ && !encode_for(definition_in(node.moment(), table_))) return false;
     if (!node.may_read(kBeamCatalog, table_) || !node.may_read(table_, encoded_key())) return false;
@@ -232,7 +239,7 @@ class RowRead {
   Term object = kNoTerm;
   if (read.is_bag()) {
     const Term objects = decode_bag(env, row, read.type() == TableType::kDuplicateBag);
-    if (objects != kNoTerm) return make_tuple(env, atoms.objects, objects);
+    if (objects != kNoTerm) return objects;
     form = read.type() == TableType::kBag ? atoms.bag : atoms.duplicate_bag;
   } else if (read.is_ordered() || row.starts_with(kObjectMark)) {
     object = decode_object(env, read.encoded_key(), row);
@@ -261,6 +268,11 @@ class RowRead {
   return fetch_key<fetch_result>(env, table, arguments[1], arguments[2] == atoms.lease);
 }
 
+Term contains(ErlNifEnv* env, const Term* arguments) {
+  return fetch_key<presence_result>(env, get_bytes(env, arguments[0]), arguments[1],
+                                    arguments[2] == atoms.lease);
+}
+
 [[gnu::flatten]] Term lookup(ErlNifEnv* env, const Term* arguments) {
   RowRead read(env, arguments[0], arguments[1]);
   Term result = kNoTerm;
@@ -281,6 +293,9 @@ class RowRead {
     const Term element = is_whole ? decode_element(env, row.substr(1), position) : kNoTerm;
     result = element != kNoTerm ? make_tuple(env, atoms.ok, element)
                                 : lookup_result(env, read, arguments[1], row);
+    if (read.is_bag() && enif_is_list(env, result) != 0) {
+      result = make_tuple(env, atoms.objects, result);
+    }
   };
   if (!read.run(decode)) return atoms.wait;
   return result != kNoTerm ? result : enif_make_list_from_array(env, nullptr, 0);

@@ -66,6 +66,7 @@ ErlNifFunc functions[] = {
     {"epoch", 0, enter<nif::epoch>, 0},
     {"get", 1, enter_without_callbacks<nif::get>, 0},
     {"fetch", 3, enter_without_callbacks<nif::fetch>, 0},
+    {"contains", 3, enter_without_callbacks<nif::contains>, 0},
     {"lookup", 2, enter_without_callbacks<nif::lookup>, 0},
     {"lookup_element", 3, enter_without_callbacks<nif::lookup_element>, 0},
     {"member", 2, enter_without_callbacks<nif::member>, 0},

@@ -18,6 +18,7 @@ Term send_term(ErlNifEnv* env, const Term* arguments);
 // lookups.cc
 Term get(ErlNifEnv* env, const Term* arguments);
 Term fetch(ErlNifEnv* env, const Term* arguments);
+Term contains(ErlNifEnv* env, const Term* arguments);
 Term lookup(ErlNifEnv* env, const Term* arguments);
 Term lookup_element(ErlNifEnv* env, const Term* arguments);
 Term member(ErlNifEnv* env, const Term* arguments);

@@ -350,7 +350,7 @@ ttl(Key) ->
 %% @doc Returns the milliseconds that `Key' has left, or `error' if it does not exist.
 -spec ttl(key(), options()) -> {ok, timeout()} | error.
 ttl(Key, Options) ->
-    ?REPORTED(Options, ram_keys:ttl(Key, ram_options:parse(Options))).
+    ?REPORTED(Options, ram_keys:parse_and_ttl(Key, Options)).
 
 %% @doc Returns some keys and values of the option `table', perhaps none, and the next cursor. From
 %% `start' to `done', each key that exists throughout comes once. It raises `badarg' if the table

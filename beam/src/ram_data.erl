@@ -4,7 +4,7 @@
 -module(ram_data).
 
 -export([fetch_quickly/2, read/2, commit/2, modify/3, scan/2, range/3, range/4, size/1]).
--export([ttl/2, version/2, table_change/1, fold/3]).
+-export([contains_quickly/2, ttl/2, version/2, table_change/1, fold/3]).
 -export_type([cursor/0, version/0]).
 
 -compile({no_auto_import, [size/1]}).
@@ -20,11 +20,17 @@
 %% key and use {@link read/2}.
 -spec fetch_quickly(term(), ram_options:t()) ->
     {ok, term()} | {stored, binary()} | error | none | wait.
-fetch_quickly(_, #options{raw = true}) ->
-    wait;
-fetch_quickly(Key, #options{table = Table, reads = Mode}) ->
-    case get(?TRANSACTION) =:= undefined andalso ram_cost:is_small_key(Key) of
+fetch_quickly(Key, #options{table = Table, reads = Mode, raw = Raw}) ->
+    case not Raw andalso ?MAY_READ_QUICKLY(Key) of
         true -> ram_nif:fetch(Table, Key, Mode);
+        false -> wait
+    end.
+
+%% @doc The same for {@link ram_nif:contains/3}.
+-spec contains_quickly(term(), ram_options:t()) -> ok | error | none | wait.
+contains_quickly(Key, #options{table = Table, reads = Mode, raw = Raw}) ->
+    case not Raw andalso ?MAY_READ_QUICKLY(Key) of
+        true -> ram_nif:contains(Table, Key, Mode);
         false -> wait
     end.
 

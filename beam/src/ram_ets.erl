@@ -170,7 +170,6 @@ puts(Objects, #options{table = Name} = Options) ->
 lookup(Table, Key) ->
     case ?MAY_READ_QUICKLY(Key) andalso ram_nif:lookup(Table, Key) of
         Objects when is_list(Objects) -> Objects;
-        {objects, OfBag} -> OfBag;
         Tried -> ?ON(Table, objects(Key, finish(Tried, Table, Key)))
     end.
 

@@ -2,9 +2,9 @@
 %% @doc The calls of `ram' on keys and tables, which documents them. The options are parsed.
 -module(ram_keys).
 
--export([parse_and_fetch/2]).
+-export([parse_and_fetch/2, parse_and_ttl/2]).
 -export([fetch/2, put/3, put_new/3, put_new/4, delete/2, take/2, incr/3, update/4]).
--export([get_and_update/4, expire/3, ttl/2, scan/2, size/1, clear/1, watch/2, watch_table/1]).
+-export([get_and_update/4, expire/3, scan/2, size/1, clear/1, watch/2, watch_table/1]).
 -export_type([cursor/0]).
 
 -compile({no_auto_import, [size/1]}).
@@ -175,9 +175,27 @@ expire(Key, Ttl, #options{table = Table} = Options) ->
         ram_data:commit([{if_present, Table, Bytes}, Edit], Described) =/= conflict
     end).
 
-%% Version 0.3 wrote to an `ordered_set' with the key encoding of a `set'.
--spec ttl(ram:key(), ram_options:t()) -> {ok, timeout()} | error.
-ttl(Key, Options) ->
+-spec parse_and_ttl(ram:key(), ram:options()) -> {ok, timeout()} | error.
+parse_and_ttl(Key, Options) ->
+    Parsed = ram_options:parse(Options),
+    Tried = ram_data:contains_quickly(Key, Parsed),
+    case Tried =:= none andalso ram_nif:member(maps:get(table, Options, <<>>), Key) =:= false of
+        true -> error;  % nor is it there as an ordered_set encodes it
+        false -> ttl(Tried, Key, Parsed)
+    end.
+
+%% The first argument says whether the table has the key as a `set' encodes it. Version 0.3 wrote
+%% such keys to an `ordered_set' too.
+ttl(error, _, _) ->
+    error;
+ttl(ok, Key, #options{table = Table} = Options) ->
+    case ram_node:ttl_now(Table, ram_key:encode(Key)) of
+        {none, _} -> ttl(wait, Key, Options);
+        {Left, _} -> {ok, Left}
+    end;
+ttl(none, Key, Options) ->
+    read_ttl(fun(With) -> ram_data:ttl(ram_options:encode_key(Key, With), With) end, Options);
+ttl(wait, Key, Options) ->
     Plain = ram_options:encode_key(Key, Options),
     Read = fun(#options{ordered = Ordered} = Described) ->
         case ram_data:ttl(Plain, Described) of
@@ -185,6 +203,9 @@ ttl(Key, Options) ->
             Found -> Found
         end
     end,
+    read_ttl(Read, Options).
+
+read_ttl(Read, Options) ->
     case ram_catalog:read(ram_catalog:describe(read, Options), Read) of
         none -> error;
         Left -> {ok, Left}

@@ -12,7 +12,7 @@
 -export([encode_term_dirty/1, decode_term/1, decode_term_dirty/1, decode_terms/3, decode_pairs/2]).
 -export([send_dirty/2]).
 -export([epoch/0, fetch/3, get/1, lookup/2, lookup_element/3, member/2, definition/2]).
--export([read/3, ttl/2]).
+-export([contains/3, read/3, ttl/2]).
 -export([scan/2, range/4, walk/4, listed_rows/4, position/1]).
 -export([cluster_time/0, expires_before/3, changed_keys/3]).
 -export([await_key/4, fence/2, table_size/3, may_read/1, revision/0, table_change/1]).
@@ -58,8 +58,8 @@
 -type outcome() ::
     {ok, Answer :: binary() | integer() | [integer()], revision()} | conflict | bad_number.
 
--type looked_up() :: [tuple()] | {objects, [tuple(), ...]} | {row, binary(), binary()}
-                   | {stored | bag | duplicate_bag, binary()} | wait.
+-type looked_up() :: [tuple()] | {stored | bag | duplicate_bag, binary()}
+                   | {row, binary(), binary()} | wait.
 
 -type failure() ::
     {error, invalid | unavailable | joining | overloaded | out_of_memory | unknown_outcome,
@@ -130,19 +130,24 @@ epoch() -> ?NIF.
     {ok, term()} | {stored, binary()} | error | none | wait.
 fetch(_Table, _Key, _Mode) -> ?NIF.
 
+%% @doc The same without the value. A miss in a bag is `error' too.
+-spec contains(binary(), term(), read_mode()) -> ok | error | none | wait.
+contains(_Table, _Key, _Mode) -> ?NIF.
+
 %% @doc As {@link fetch/3} of the default table with `lease', but a value that is stored as its
 %% bytes or digits comes without a tuple. That leaves less garbage.
 -spec get(term()) -> binary() | integer() | {ok, term()} | {stored, binary()} | error | wait.
 get(_Key) -> ?NIF.
 
-%% @doc The fast path of {@link ram_ets:lookup/2}, for a small key. A bag answers `objects'. It
-%% leaves a large or damaged row to Erlang; that of an `ordered_set' comes with its key. It answers
-%% `wait' to everything else that it cannot finish at once, and to every error.
+%% @doc The fast path of {@link ram_ets:lookup/2}, for a small key. It leaves a large or damaged row
+%% to Erlang; that of an `ordered_set' comes with its key. It answers `wait' to everything else that
+%% it cannot finish at once, and to every error.
 -spec lookup(term(), term()) -> looked_up().
 lookup(_Table, _Key) -> ?NIF.
 
 %% @doc The same, but for a usual object of a `set' or `ordered_set' it decodes only one element.
--spec lookup_element(term(), term(), term()) -> {ok, term()} | looked_up().
+%% The objects of a bag come with a tag.
+-spec lookup_element(term(), term(), term()) -> {ok, term()} | {objects, [tuple()]} | looked_up().
 lookup_element(_Table, _Key, _Position) -> ?NIF.
 
 %% @doc The same for {@link ram_ets:member/2}.

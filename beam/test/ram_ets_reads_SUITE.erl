@@ -466,7 +466,7 @@ usual_lookups_take_one_call(_) ->
          ?assertEqual([[true], [false]], Answers(member, [1, absent]))
      end || Type <- [set, ordered_set]],
     true = ram_ets:insert(ram_ets:new(bag, [named_table, bag]), [{1, a}, {1, b}]),
-    ram_test:eventually(fun() -> ram_nif:lookup(bag, 1) =:= {objects, [{1, a}, {1, b}]} end),
+    ram_test:eventually(fun() -> ram_nif:lookup(bag, 1) =:= [{1, a}, {1, b}] end),
     true = ram_ets:insert(set, {d, <<"a">>, x, #{b => {"c"}}}),
     ram_test:eventually(fun() -> ram_nif:lookup_element(set, d, 3) =:= {ok, x} end).
 
