@@ -39,8 +39,11 @@ class Application:
 
 
 @contextlib.contextmanager
-def application(library: Any, ports: Sequence[int], warm_up_jobs: int) -> Iterator[Application]:
-    """Three producers and three workers, spread over `ports`."""
+def application(library: Any, ports: Sequence[int], warm_up_jobs: int,
+                waits: bool = False) -> Iterator[Application]:
+    """Three producers and three workers, spread over `ports`. They may WAIT for two replicas."""
+    environment = {**library.prepare(), **({"QUEUE_WAIT": "2"} if waits else {})}
+    library = dataclasses.replace(library, prepare=lambda: environment)
     with Fleet(library, own_sessions=False) as fleet:
         each = [[ports[number % len(ports)]] for number in range(3)]
         fleet.start(each, each)

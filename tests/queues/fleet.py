@@ -3,6 +3,7 @@
 Each process connects to the loopback ports in QUEUE_PORTS: directly to one, or through Sentinel to
 several. It appends lines to its own ledger, the file QUEUE_LEDGER, so that the record does not
 depend on the server under test: `ready`, and then `acknowledged JOB` or `done JOB`.
+With QUEUE_WAIT, BullMQ's scripts and Sidekiq's enqueues WAIT for that many replicas.
 
 A job is a number. A producer reads one from each line of its input, and repeats the enqueue until
 it is acknowledged. A job that ends in 0 is delayed by a second. One that ends in 5 fails at its

@@ -3,7 +3,7 @@
 
 const fs = require('node:fs');
 const readline = require('node:readline');
-const { setTimeout: sleep } = require('node:timers/promises');
+const { setImmediate: nextTurn, setTimeout: sleep } = require('node:timers/promises');
 const { Queue, Worker } = require('bullmq');
 
 const nodes = process.env.QUEUE_PORTS.split(',').map((port) => ({ host: '127.0.0.1', port: +port }));
@@ -14,6 +14,22 @@ const connection = nodes.length === 1 ? nodes[0] : {
 const ledger = fs.openSync(process.env.QUEUE_LEDGER, 'a');
 const record = (line) => fs.writeSync(ledger, `${line}\n`);
 const report = (error) => console.error(error.message);
+
+// One WAIT follows the scripts that a connection sends in one turn of the event loop.
+function waitForReplicas(replicas) {
+  const { prototype } = require('ioredis').Redis;
+  const { sendCommand } = prototype;
+  prototype.sendCommand = function sendAndWait(command, ...rest) {
+    const reply = sendCommand.call(this, command, ...rest);
+    if (!command.name.startsWith('eval')) return reply;
+    this.replicated ??= nextTurn().then(async () => {
+      this.replicated = null;
+      if (await this.wait(replicas, 0) !== replicas) process.exit(1);
+    });
+    return Promise.all([reply, this.replicated]).then(([value]) => value);
+  };
+}
+if (process.env.QUEUE_WAIT) waitForReplicas(Number(process.env.QUEUE_WAIT));
 
 async function perform({ data: { id } }) {
   if (id % 10 === 5 && !fs.existsSync(`failed/${id}`)) {

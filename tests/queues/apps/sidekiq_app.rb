@@ -39,6 +39,7 @@ unless Sidekiq.server?
     id = line.to_i
     begin
       (id % 10 == 0) ? LedgerJob.perform_in(1, id) : LedgerJob.perform_async(id)
+      Sidekiq.redis { |connection| connection.wait(ENV["QUEUE_WAIT"], 0) } if ENV["QUEUE_WAIT"]
     rescue => error
       warn error.message
       sleep 0.1
