@@ -3,7 +3,7 @@
 from typing import Sequence
 
 import peers
-from runs import Runs, ratio_with_range, with_range
+from runs import Runs, ratio, ratio_with_range, with_range
 from servers import rounded, table
 from system import System
 from workloads import Row
@@ -19,10 +19,11 @@ def against_best_peer(runs: Runs, rows: Sequence[Row], ram: System,
         best = min((peer.title for peer in replicated),
                    key=lambda title: runs.median(row.figure, row.load.title, title))
         theirs = runs.each(row.figure, row.load.title, best)
+        each = [one / other for one, other in zip(ours, theirs)]
         lines.append([row.load.title + TITLE_SUFFIXES[row.figure],
                       rounded(runs.median(row.figure, row.load.title, ram.title)), best,
-                      ratio_with_range(ours, theirs)])
-    return table(["workload", "ram, µs", "best peer", "ratio"], lines)
+                      f"{ratio(ours, theirs):.2f}", f"{min(each):.2f}", f"{max(each):.2f}"])
+    return table(["workload", "ram, µs", "best peer", "ratio", "lowest", "highest"], lines)
 
 
 def against_first_build(runs: Runs, rows: Sequence[Row], rams: Sequence[System]) -> str:

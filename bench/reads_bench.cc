@@ -1,6 +1,6 @@
 // What it costs that a read from a node's own memory is linearizable: three nodes in this process,
 // 1 M entries of 16 + 100 bytes, reads at a follower; beside a bare lookup in a store of the same
-// entries.
+// entries, a map under a lock, and a cluster without leases. bench/reads makes a table of it.
 //
 //   build/release/bench/bench_reads --benchmark_repetitions=9
 //       --benchmark_enable_random_interleaving=true --benchmark_report_aggregates_only=true
@@ -16,8 +16,11 @@
 #include <cstdlib>
 #include <cstring>
 #include <memory>
+#include <optional>
+#include <shared_mutex>
 #include <string>
 #include <thread>
+#include <unordered_map>
 #include <vector>
 
 #include "base/random.h"
@@ -56,16 +59,18 @@ struct Cluster {
   std::unique_ptr<ram::Node> nodes[3];
   ram::Node* follower = nullptr;
   ram::Node* other = nullptr;
+  ram::Node* leader = nullptr;
 
-  explicit Cluster(ram::Reads reads = ram::Reads::kLocal) {
+  explicit Cluster(bool leases) {
     std::vector<std::string> list;
-    for (size_t i = 0; i < 3; ++i) list.push_back("127.0.0.1:" + std::to_string(kPort + i));
+    const size_t port = leases ? kPort : kPort + 3;
+    for (size_t i = 0; i < 3; ++i) list.push_back("127.0.0.1:" + std::to_string(port + i));
     for (size_t i = 0; i < 3; ++i) {
       ram::NodeOptions options;
       options.name = "n" + std::to_string(i);
       options.cluster_listen = list[i];
       options.join = list;
-      options.reads = reads;
+      options.leases = leases;
       options.log_from = ram::Severity::kError;
       auto node = ram::Node::start(options);
       check(node.ok());
@@ -76,10 +81,11 @@ struct Cluster {
     for (auto& node : nodes) {
       const ram::Result<ram::NodeStatus> status = node->status();
       check(status.ok());
-      if (status->role == ram::NodeRole::kLeader) continue;
-      (follower == nullptr ? follower : other) = node.get();
+      const bool leads = status->role == ram::NodeRole::kLeader;
+      (leads ? leader : follower == nullptr ? follower : other) = node.get();
     }
-    while (!follower->may_read_all()) std::this_thread::yield();
+    check(leader != nullptr);
+    while (leases && !follower->may_read_all()) std::this_thread::yield();
   }
   void fill() {
     const std::string value(100, 'v');
@@ -103,7 +109,12 @@ struct Cluster {
 };
 
 Cluster& cluster() {
-  static Cluster* made = new Cluster;
+  static Cluster* made = new Cluster(/*leases=*/true);
+  return *made;
+}
+
+Cluster& cluster_without_leases() {
+  static Cluster* made = new Cluster(/*leases=*/false);
   return *made;
 }
 
@@ -128,6 +139,28 @@ Bare& bare() {
   static Bare* made = new Bare;
   return *made;
 }
+
+// What a program would use if it needed no replication.
+class LockedMap {
+ public:
+  LockedMap() {
+    for (const uint32_t i : shuffled()) map_.emplace(Name(i).view(), std::string(100, 'v'));
+  }
+
+  std::optional<std::string> get(std::string_view key) const {
+    const std::shared_lock lock(mutex_);
+    const auto found = map_.find(key);
+    return found == map_.end() ? std::nullopt : std::optional(found->second);
+  }
+
+ private:
+  // Transparent, so that a lookup does not copy its key.
+  struct Hash : std::hash<std::string_view> {
+    using is_transparent = void;
+  };
+  mutable std::shared_mutex mutex_;
+  std::unordered_map<std::string, std::string, Hash, std::equal_to<>> map_;
+};
 
 // Each thread draws keys of its own; `look` copies the value of one to `out` and returns its size.
 // Chained: each key depends on the value before, as in a program that acts on what it reads; else
@@ -202,7 +235,37 @@ void table_get(benchmark::State& state) {
 }
 BENCHMARK(table_get)->ArgName("chained")->Arg(0)->Arg(1)->Threads(1)->Threads(2);
 
-// The same through a TypedTable of strings.
+void locked_map_get(benchmark::State& state) {
+  static const LockedMap* const map = new LockedMap;
+  run(state, [&](std::string_view key, char* out) { return copy(*map->get(key), out); });
+}
+BENCHMARK(locked_map_get)->ArgName("chained")->Arg(0)->Arg(1)->Threads(1)->Threads(2);
+
+void stale_get(benchmark::State& state) {
+  const ram::Table table = cluster().follower->table("0");
+  run(state, [&](std::string_view key, char* out) {
+    return copy(**table.get(key, {.reads = ram::Reads::kStale}), out);
+  });
+}
+BENCHMARK(stale_get)->ArgName("chained")->Arg(0)->Arg(1)->Threads(1)->Threads(2);
+
+// Each read waits for a round trip to a majority, so look at the real time.
+void get_without_leases(benchmark::State& state, ram::Node* Cluster::*node) {
+  const ram::Table table = (cluster_without_leases().*node)->table("0");
+  run(state, [&](std::string_view key, char* out) { return copy(**table.get(key), out); });
+}
+BENCHMARK_CAPTURE(get_without_leases, leader, &Cluster::leader)
+    ->ArgName("chained")
+    ->Arg(1)
+    ->ThreadRange(1, 2)
+    ->UseRealTime();
+BENCHMARK_CAPTURE(get_without_leases, follower, &Cluster::follower)
+    ->ArgName("chained")
+    ->Arg(1)
+    ->ThreadRange(1, 2)
+    ->UseRealTime();
+
+// Table::get through a TypedTable of strings.
 void typed_get(benchmark::State& state) {
   const ram::TypedTable<std::string, std::string> table(cluster().follower->table("0"));
   run(state, [&](std::string_view key, char* out) { return copy(**table.get(key), out); });

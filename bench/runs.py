@@ -24,6 +24,14 @@ class Runs:
     def median(self, figure: str, *case: str) -> float:
         return statistics.median(self.each(figure, *case))
 
+    def medians(self, *case: str) -> dict[str, float]:
+        """Of each figure, over the rounds that have it."""
+        found: dict[str, list[float]] = {}
+        for number, of, figures in self._runs:
+            for name, figure in figures.items() if number > 0 and of == case else ():
+                found.setdefault(name, []).append(figure)
+        return {name: statistics.median(each) for name, each in found.items()}
+
 
 def with_range(figures: Sequence[float]) -> str:
     """The median, and in parentheses the lowest and the highest. Empty if there are none."""

@@ -14,6 +14,7 @@ from typing import Any, Iterable, Iterator, Protocol, Sequence
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 RESULTS = ROOT / "bench" / "RESULTS.md"
+FIGURES = ROOT / "bench" / "figures.json"  # for bench/charts
 # As for the tests: another build is named by the variable.
 RAM = os.environ.setdefault("RAM_BINARY", str(ROOT / "build" / "release" / "ram"))
 sys.path.insert(0, str(ROOT / "tests" / "cluster"))
@@ -32,9 +33,10 @@ class Process(Protocol):
     def pid(self) -> int: ...
 
 
-def check_binary(binary: str = RAM) -> None:
+def check_binary(binary: str = RAM, target: str = "") -> None:
     if not os.access(binary, os.X_OK):
-        sys.exit(f"{binary} is missing; type ./run build")
+        command = f"cmake --build --preset release --target {target}" if target else "./run build"
+        sys.exit(f"{binary} is missing; type {command}")
 
 
 def ram_title(binary: str = RAM) -> str:
@@ -170,13 +172,18 @@ class Machine:
         return (f"{self._name()}; load average {self._load:.1f} at the start, "
                 f"{stolen:.0%} steal time")
 
-    def report(self, name: str, figures: str, method: str, only_print: bool) -> None:
-        """Prints the figures with their version and method, and puts them into RESULTS.md."""
+    def report(self, name: str, figures: str, method: str, only_print: bool,
+               charted: dict[str, Any] | None = None) -> None:
+        """Prints the figures with their version and method, and puts them into RESULTS.md.
+        `charted` has the same figures as numbers, and goes into figures.json."""
         text = f"{figures}\n{textwrap.fill(f'({ram_title()}; {self._name()}. {method})', 120)}\n"
         print(text, flush=True)
         print(self, file=sys.stderr)
         if not only_print:
             write_between(RESULTS, name, text)
+            if charted:
+                write_figures(name, charted)
+                print("bench/charts draws the new figures", file=sys.stderr)
 
 
 # ---- what is said of it ----
@@ -202,3 +209,14 @@ def write_between(page: pathlib.Path, name: str, text: str) -> None:
     if not (begins and ends):
         sys.exit(f"{page} has no marks of {name}")
     page.write_text(f"{before}{begin}\n{text.strip()}\n\n{end}{after}", encoding="utf-8")
+
+
+def write_figures(name: str, figures: dict[str, Any]) -> None:
+    """Replaces one benchmark's part of figures.json. Numbers are rounded as in the tables."""
+    parts = json.loads(FIGURES.read_text(encoding="utf-8"))
+    parts[name] = json.loads(json.dumps(figures), parse_float=lambda text: json.loads(
+        rounded(float(text)).replace(",", "")))
+    # An object without inner objects is a row of a table, and gets one line.
+    text = re.sub(r"{[^{}]*}", lambda row: json.dumps(json.loads(row[0]), ensure_ascii=False),
+                  json.dumps(parts, indent=1, ensure_ascii=False))
+    FIGURES.write_text(text + "\n", encoding="utf-8")

@@ -40,12 +40,15 @@ endfunction()
 
 foreach(part IN ITEMS
     misuse crowd addresses names recovery faults leaving splits hand_off
-    operating signals memory output typed probe scans dump load settings bench measures owned
+    operating signals memory output typed probe scans dump load settings bench owned
     blocking pipelines ordered streams tls systemd votes contention large_strings)
   ram_cluster_test(${part})
 endforeach()
 ram_cluster_test(controlled)
 ram_cluster_test(training LABELS more)
+ram_cluster_test(measures CASES Measures)
+ram_cluster_test(ycsb FILE measures CASES Ycsb LABELS more NEEDS bench_ycsb
+                 ENVIRONMENT "RAM_BENCH_YCSB=$<TARGET_FILE:bench_ycsb>")
 ram_cluster_test(dns LABELS long)
 ram_cluster_test(watchdog)
 ram_cluster_test(host_flags)

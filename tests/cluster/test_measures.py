@@ -3,6 +3,8 @@
 import contextlib
 import importlib.machinery
 import importlib.util
+import json
+import os
 import pathlib
 import re
 import sys
@@ -57,7 +59,8 @@ class Measures(unittest.TestCase):
             for number, cpu_us in enumerate(figures):
                 runs.add(number, (row.load.title, title), cpu_us=cpu_us)
         table = compare_tables.against_best_peer(runs, [row], systems[0], systems[1:])
-        self.assertEqual(table.splitlines()[2], "| GET, pipeline 16 | 2 | b | 0.50 (0.25–0.75) |")
+        self.assertEqual(table.splitlines()[2],
+                         "| GET, pipeline 16 | 2 | b | 0.50 | 0.25 | 0.75 |")
 
     def test_unhurried_gets_the_replies_that_it_expects_and_has_a_row_for_each_load(self):
         unhurried = script("unhurried")
@@ -79,7 +82,7 @@ class Measures(unittest.TestCase):
         for load in loads:
             self.assertGreater(results.runs.median("cpu_us", load.title, ram.title), 0)
         rows = unhurried.summary(results, loads, ram.title, ram.title).splitlines()[2:]
-        self.assertEqual([row.split(" | ")[2:4] for row in rows], [["1.00", "1.00"]] * len(loads))
+        self.assertEqual([row.split("|")[3:5] for row in rows], [[" 1.00 "] * 2] * len(loads))
 
     def test_unhurried_spreads_the_row_all_evenly_over_the_nodes(self):
         def calls(node, command):
@@ -120,19 +123,37 @@ class Measures(unittest.TestCase):
         for load in io_threads.COSTLY + io_threads.CHEAP:
             self.assertGreater(float(io_threads.row(runs, load)[3].split()[0]), 0)
 
+    def test_reads_has_a_row_for_each_route(self):
+        reads = script("reads")
+        with nodes.Nodes() as all_nodes:
+            routes = reads.ram_routes(all_nodes)
+            figures = reads.at_servers(routes, rounds=1, seconds=0.01, records=100)
+        self.assertEqual(len(reads.table("", reads.SERVER_COLUMNS, figures).splitlines()), 2 + 3)
+
     def test_growth_has_a_figure_for_each_column(self):
         growth = script("growth")
         figures = growth.measure(growth.Point(nodes=1, keys=100), rounds=1, seconds=1)
         self.assertEqual(len(figures), len(growth.COLUMNS))
         self.assertTrue(all(figure > 0 for figure in figures), figures)
 
+    def test_the_charts_have_the_figures_of_the_tables(self):
+        ycsb, reads, failover = map(script, ("ycsb", "reads", "failover"))
+        figures = json.loads(servers.FIGURES.read_text("utf-8"))
+        pauses = figures["bench/failover"]
+        in_process, served = figures["bench/reads"].values()
+        for table in (ycsb.table(figures["bench/ycsb"]),
+                      reads.table("in C++", reads.IN_PROCESS_COLUMNS, in_process),
+                      reads.table("at a server", reads.SERVER_COLUMNS, served),
+                      failover.table(pauses, list(pauses["leader frozen"]))):
+            self.assertIn(table, servers.RESULTS.read_text("utf-8"))
+
     def test_the_results_have_a_place_for_each_table_that_a_script_writes(self):
         page = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "page.md"
         page.write_text(servers.RESULTS.read_text("utf-8"), "utf-8")
         self.enterContext(unittest.mock.patch.object(servers, "RESULTS", page))
         names = ("compare", "distance", "failover", "persistence requests", "persistence restart",
-                 "shards", "data_types memory", "data_types writes", "compaction", "subscriptions",
-                 "caching", "memory", "unhurried", "distance far")
+                 "shards", "data_types memory", "data_types writes", "memory", "unhurried",
+                 "distance far", "ycsb", "reads", "queues")
         for name in names:
             servers.Machine().report(f"bench/{name}", "new figures\n", "A method.", False)
         self.assertEqual(page.read_text("utf-8").count(f"new figures\n\n({servers.ram_title()}; "),
@@ -151,6 +172,36 @@ class Measures(unittest.TestCase):
     def test_figures_have_three_digits(self):
         shown = [servers.rounded(each) for each in (0.12345, 7.126, 99.96, 123.4, 124_567)]
         self.assertEqual(shown, ["0.123", "7.13", "100", "123", "125,000"])
+
+
+class Ycsb(unittest.TestCase):
+    def start_ycsb(self, *systems):
+        ycsb = script("ycsb")
+        program = os.environ.get("RAM_BENCH_YCSB", ycsb.APPLICATION)
+        stack = self.enterContext(contextlib.ExitStack())
+        return ycsb, ycsb.start(stack, systems, [program], records=200, callers=2)
+
+    def test_ycsb_runs_each_workload_embedded_and_at_servers(self):
+        ycsb, cases = self.start_ycsb("embedded", "leader", "all")
+        # A second round inserts the same keys, which fails unless the first has erased them.
+        runs = ycsb.measure(cases, ycsb.WORKLOADS, rounds=2, seconds=0.02)
+        figures = ycsb.medians(runs, ycsb.WORKLOADS, [case.title for case in cases])
+        self.assertEqual(len(ycsb.table(figures).splitlines()), 2 + 6 * 3)
+        for row in (row for rows in figures.values() for row in rows.values()):
+            self.assertLess(0, row["busiest_us"])
+            self.assertLess(row["busiest_us"], row["cpu_us"])
+        for row in figures["C: only reads"].values():
+            self.assertLessEqual(row["read_p50"], row["read_p99"])
+            self.assertNotIn("write_p50", row)
+
+    def test_ycsb_fails_if_a_reply_is_wrong(self):
+        ycsb, (case,) = self.start_ycsb("leader")
+        with resp.Client(case.ports()[0]) as client:
+            client.call("SELECT", "usertable")
+            client.call_all([("HSET", key, "field7", "x" * 100)
+                             for key in client.call("KEYS", "*")])
+        with self.assertRaisesRegex(SystemExit, "an application failed"):
+            ycsb.run(case, "C", seconds=0.02, seed=1)
 
 
 if __name__ == "__main__":
