@@ -66,6 +66,10 @@ bool is_ample(const FrontOptions& options, size_t clients, const ClientBudget& b
   return clients * kCopiesOfRequest * options.reply_bytes_max <= budget.pool;
 }
 
+bool gets_messages(Connection& connection) {
+  return connection.client().listens() || connection.client().has_cache;
+}
+
 }  // namespace front_memory
 }  // namespace
 
@@ -245,9 +249,14 @@ void FrontMemory::take_back(Instant now, ClientMemory::Need need) {
   };
   std::vector<Holder> holders;
   size_t shared = 0;
+  // Of the server, if its other fronts are like this one. They share the large messages.
+  size_t message_bytes = channels_.unread_bytes();
   for (const auto& [id, connection] : connections_) {
     const Connection::Holding holding = connection->review_memory(now);
     shared += holding.shared_bytes;
+    if (here::gets_messages(*connection)) {
+      message_bytes += holding.lent_bytes * server_.front_count();
+    }
     const size_t bytes = holding.lent_bytes + holding.shared_bytes +
                          (budget_.is_overdrawn ? holding.socket_bytes : 0);
     if (holding.is_lent && bytes >= here::kTakenBytesMin) {
@@ -266,9 +275,9 @@ void FrontMemory::take_back(Instant now, ClientMemory::Need need) {
     const bool is_awaited = (need.from_pool > 0 && holding.has_grant) ||
                             (need.to_borrow > 0 && !connection->waits_for_memory());
     // A loan left the margin for other clients, so it stands while they only use that. Messages
-    // grow without asking, and need the margin to stay free.
+    // grow without asking, so beyond the share they need the margin to stay free.
     const bool is_recalled = budget_.is_overdrawn || need.to_overdraw > 0 ||
-                             connection->client().listens() || connection->client().has_cache;
+                             (message_bytes > budget_.share && here::gets_messages(*connection));
     const bool is_needed =
         holding.is_stalled ? short_by > 0 || is_awaited
                            : short_by > 0 && has_most && all_lent > budget_.share && is_recalled;
