@@ -228,7 +228,14 @@ void Controller::on_exit(const Place& place) {
       ++serving;
     }
   }
-  if (running + 1 == members.majority() && serving == running && serving > 0) {
+  // A late frame of a dead voter looks like the answer of one that dies just after this exit.
+  const Instant stop_began = place.clock().now() - stayed;
+  const auto was_heard = [&](const consensus::Server& server) {
+    return server.role == consensus::Role::kVoter &&
+           place.core().node().peers().last_heard(server.id).value_or(Instant::min()) > stop_began;
+  };
+  const auto heard = static_cast<size_t>(std::ranges::count_if(members.servers, was_heard));
+  if (running + 1 == members.majority() && serving == running && serving > 0 && heard <= running) {
     fleet_.fail(place.name() + " exits while the other voters need it for their quorum");
   }
 }
