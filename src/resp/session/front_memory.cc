@@ -154,7 +154,10 @@ void FrontMemory::count_buffered(Count& count, size_t bytes) {
 
 void FrontMemory::on_added() {
   // Otherwise a review soon counts the new client, and must not be undone meanwhile.
-  if (!is_active_ && grants_.granted() + all_.others() == 0) adopt(ClientBudget::at_rest(options_));
+  all_.refresh();
+  if (!is_active_ && !grants_.has_line() && grants_.granted() + all_.others() == 0) {
+    adopt(ClientBudget::at_rest(options_));
+  }
   is_ample_ =
       front_memory::is_ample(options_, connections_.size() * server_.front_count(), budget_);
 }
@@ -266,7 +269,8 @@ void FrontMemory::take_back(Instant now, ClientMemory::Need need) {
   std::ranges::stable_sort(holders, std::greater(), [](const Holder& holder) {
     // A client that waits for memory may read once it has written its pipeline.
     return std::tuple(!holder.holding.has_more_to_lose, holder.holding.is_stalled,
-                      !holder.connection->waits_for_memory(), holder.bytes);
+                      holder.holding.is_stalled && !holder.connection->waits_for_memory(),
+                      holder.bytes);
   });
   // Otherwise another front has larger holders.
   const bool has_most = lent_.published() >= all_lent / server_.front_count();

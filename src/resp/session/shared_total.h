@@ -1,7 +1,7 @@
 // A sum over all fronts, such as the bytes of unread replies.
 //
-// Each front counts its own part without atomics, and exchanges it with the others once per turn.
-// So a limit on the sum may be exceeded by what the other fronts add in one turn.
+// Each front counts its own part without atomics, and exchanges it with the others at least once
+// per turn. So a limit on the sum may be exceeded by what the other fronts add in one turn.
 #pragma once
 
 #include <algorithm>
