@@ -155,8 +155,10 @@ class LockedMap {
 
  private:
   // Transparent, so that a lookup does not copy its key.
-  struct Hash : std::hash<std::string_view> {
+  struct Hash {
     using is_transparent = void;
+    // Without noexcept, libstdc++ stores the hash codes, as it does for the usual hash of strings.
+    size_t operator()(std::string_view key) const { return std::hash<std::string_view>()(key); }
   };
   mutable std::shared_mutex mutex_;
   std::unordered_map<std::string, std::string, Hash, std::equal_to<>> map_;
