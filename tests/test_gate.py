@@ -169,7 +169,8 @@ class Rounds(unittest.TestCase):
     ENTRIES = [
         Entry("a_long", ["env", "RAM_SEEDS=25", "test.py"],
               {"LABELS": ["long"], "FIXTURES_REQUIRED": ["beam"],
-               "ENVIRONMENT": ["RAM_CHAOS_ROUNDS=3", "RAM_CROWDS=3-100", "RAM_LIGHT_MIB=128"]}),
+               "ENVIRONMENT": ["RAM_CHAOS_ROUNDS=3", "RAM_CROWDS=3-100,2039",
+                               "RAM_LIGHT_MIB=128"]}),
         Entry("a_old", [], {"LABELS": ["long"]}),
         Entry("a_short", [], {"LABELS": ["process"]}),
         Entry("setup", [], {"FIXTURES_SETUP": ["beam"]})]
@@ -179,7 +180,7 @@ class Rounds(unittest.TestCase):
         self.assertEqual((cut.name, setup.name), ("a_long", "setup"))
         self.assertEqual(cut.command, ["env", "RAM_SEEDS=3", "test.py"])
         self.assertEqual(cut.properties["ENVIRONMENT"],
-                         ["RAM_CHAOS_ROUNDS=1", "RAM_CROWDS=3-10", "RAM_LIGHT_MIB=128"])
+                         ["RAM_CHAOS_ROUNDS=1", "RAM_CROWDS=3-10,2039", "RAM_LIGHT_MIB=128"])
 
     def test_a_pattern_without_a_long_test_fails(self):
         self.assertRaisesRegex(SystemExit, "a_short", gate_tests.choose, self.ENTRIES,

@@ -52,5 +52,5 @@ set_tests_properties(beam_released_member PROPERTIES FIXTURES_REQUIRED beam)
 foreach(part IN ITEMS deploy outage)
   ram_script_test(NAME beam_${part}_long LABELS process long TIMEOUT 1800 NEEDS
     COMMAND ${CMAKE_COMMAND} -E env RAM_LONG=1 ${CMAKE_CURRENT_SOURCE_DIR}/run ram_${part}_SUITE)
-  set_tests_properties(beam_${part}_long PROPERTIES FIXTURES_REQUIRED beam)
+  set_tests_properties(beam_${part}_long PROPERTIES FIXTURES_REQUIRED beam COST 500)
 endforeach()

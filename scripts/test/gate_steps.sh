@@ -22,7 +22,8 @@ uncommitted_changes() {
 # Refuses to begin without a clean commit, and drops the steps that have passed on it.
 open_gate() {
   local name left=()
-  [[ -e .git ]] && gate_commit=$(git rev-parse HEAD) ||
+  # The Debian root gets a copy of this folder, which would not work for a worktree.
+  [[ -d .git ]] && gate_commit=$(git rev-parse HEAD) ||
     refuse './test release tests a commit, so run it in a clone of the repository'
   [[ -z $(uncommitted_changes) ]] ||
     refuse $'./test release tests a commit, so commit or remove these changes:\n'"$(
@@ -70,30 +71,36 @@ close_gate() {
 # Seven times the seeds of each mode, on the cores that the virtual machine leaves.
 step_gate_seeds() {
   if build_preset release ram-sim; then
-    jobs=$((jobs > 1 ? jobs - 1 : 1))
+    [[ " ${steps[*]} " != *' machine '* ]] || jobs=$((jobs > 1 ? jobs - 1 : 1))
     run_seed_modes 0 700
   fi
   end
 }
 
-# Runs the long tests that gate_tests.py has for part $1.
+# Runs gate_tests.py with these arguments. Counts only a failure.
+ask_gate_tests() {
+  logged scripts/test/gate_tests.py "$@" && return
+  count_failure "./test --only $step" <"$out"
+  return 1
+}
+
+# Builds and runs the long tests that gate_tests.py has for part $1.
 run_gate_tests() {
   local ctest_folder=$logs/$step
-  if logged scripts/test/gate_tests.py "$1" build/release "$ctest_folder"; then
+  # shellcheck disable=SC2046
+  build_preset release ram && ask_gate_tests targets "$1" build/release &&
+    build_preset release $(<"$out") && ask_gate_tests write "$1" build/release "$ctest_folder" &&
     run_ctest release -j "$jobs"
-  else
-    count_failure "./test --only $step" <"$out"
-  fi
 }
 
 step_gate_clusters() {
-  build_preset release && run_gate_tests clusters
+  run_gate_tests clusters
   end
 }
 
 step_gate_protocol() {
   install_queue_libraries
-  build_preset release all ram_nif ram_step_timer && run_gate_tests protocol
+  run_gate_tests protocol
   end
 }
 

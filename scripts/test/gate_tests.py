@@ -1,7 +1,8 @@
 #!/usr/bin/python3
 """Chooses the long tests of `./test release`, and cuts their rounds.
 
-    gate_tests.py PART BUILD FOLDER    writes the tests of PART into FOLDER, for ctest
+    gate_tests.py targets PART BUILD         prints the programs that the tests of PART need
+    gate_tests.py write PART BUILD FOLDER    after that build: writes them into FOLDER, for ctest
 """
 
 import pathlib
@@ -16,6 +17,8 @@ from names import Entry
 PARTS: dict[str, dict[str, int | None]] = {
     "clusters": {
         r"cluster_(upgrade.*|.*_0_\d+)": None,
+        # These mostly wait, and have no rounds to cut.
+        r"cluster_(compaction_long|dead_member|light_rest_long|idle_disk_long)": None,
         r"cluster_big_state": 1,
         r"cluster_light_peak_long": 1,
         r"cluster_.*": 4,
@@ -28,15 +31,16 @@ PARTS: dict[str, dict[str, int | None]] = {
         r"resp_ioredis_failovers_long": 10,
     },
 }
-# The variables that say how often or how long a test repeats. RAM_CROWDS is a range of seeds.
+# The variables that say how often or how long a test repeats. RAM_CROWDS has a range of seeds,
+# and then single ones that have failed before.
 ROUNDS = re.compile(r"(RAM_(?:\w+_ROUNDS|\w+_SECONDS|SEEDS|FAILOVERS|SPLIT_KILLS|HAND_OFFS)="
-                    r"|RAM_CROWDS=\d+-)(\d+)")
+                    r"|RAM_CROWDS=\d+-)(\d+)([,\d]*)")
 
 
 def with_fewer_rounds(entry: Entry, divisor: int) -> Entry:
     def cut(words: list[str]) -> list[str]:
-        return [f"{found[1]}{-(-int(found[2]) // divisor)}" if (found := ROUNDS.fullmatch(word))
-                else word for word in words]
+        return [f"{found[1]}{-(-int(found[2]) // divisor)}{found[3]}"
+                if (found := ROUNDS.fullmatch(word)) else word for word in words]
 
     environment = cut(entry.properties.get("ENVIRONMENT", []))
     return Entry(entry.name, cut(entry.command), entry.properties | {"ENVIRONMENT": environment})
@@ -60,7 +64,11 @@ def choose(entries: list[Entry], divisors: dict[str, int | None]) -> list[Entry]
 
 def main(arguments: list[str]) -> int:
     match arguments:
-        case [part, build, folder] if part in PARTS:
+        case ["targets", part, build] if part in PARTS:
+            chosen = choose(only.read_entries(only.ROOT / build), PARTS[part])
+            print(*only.targets_of(chosen, only.ROOT / build))
+            return 0
+        case ["write", part, build, folder] if part in PARTS:
             only.write(choose(only.read_entries(only.ROOT / build), PARTS[part]),
                        pathlib.Path(folder))
             return 0

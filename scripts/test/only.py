@@ -67,10 +67,14 @@ def edited_sources(root: pathlib.Path, listed: list[str]) -> list[str]:
     return sorted(paths[-EDITED_SOURCES_MAX:])
 
 
+def targets_of(runs: list[Entry], build: pathlib.Path) -> list[str]:
+    return sorted({str(pathlib.Path(file).relative_to(build)) for run in runs
+                   for file in run.properties.get("REQUIRED_FILES", [])})
+
+
 def prepare_build(runs: list[Entry], root: pathlib.Path, build: pathlib.Path) -> list[str]:
     """Updates the list of edited sources, and returns the targets to build."""
-    targets = sorted({str(pathlib.Path(file).relative_to(build)) for run in runs
-                      for file in run.properties.get("REQUIRED_FILES", [])})
+    targets = targets_of(runs, build)
     file = build / "edited_sources.txt"
     if targets and file.exists():
         listed = file.read_text("utf-8").splitlines()

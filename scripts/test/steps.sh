@@ -10,6 +10,7 @@ step_build() {
   local targets=(all ram_nif)
   ! $is_core || targets=(core_tests ram_nif)
   ! $is_core || [[ $mode != quick ]] || targets=(core_unit_tests ram-sim)
+  [[ $mode != release ]] || targets=(ram ram_library ram-sim ram_nif)
   ! build_preset release "${targets[@]}" || tests_passed=1
   end builds
 }

@@ -154,6 +154,7 @@ endforeach()
 ram_cluster_test(restore_0_5 FILE restore CASES WithRelease05 LABELS long TIMEOUT 3300)
 ram_cluster_test(mistakes_0_5 FILE mistakes CASES WithReleaseMemoryOptions WithReleaseLeave
                  LABELS long TIMEOUT 3300 ENVIRONMENT RAM_RELEASED=0.5.0)
+ram_cluster_test(shard_faults_0_3 FILE shard_faults CASES Setups LABELS long TIMEOUT 3300)
 ram_cluster_test(shard_tools_0_4 FILE shard_tools CASES WithRelease04 LABELS long TIMEOUT 3300)
 ram_cluster_test(security_0_1 FILE security CASES WithRelease LABELS long TIMEOUT 3300
                  ENVIRONMENT RAM_RELEASED=0.1.0)
@@ -179,7 +180,7 @@ endfunction()
 ram_long_cluster_test(splits_long 12 FILE splits
   ENVIRONMENT RAM_SPLIT_ROUNDS=15 RAM_SPLIT_KILLS=40 RAM_SPLIT_OPERATIONS=2000
               RAM_FLAP_SECONDS=120 RAM_FLAP_LONGEST_MS=10000)
-ram_long_cluster_test(shard_faults 10 ENVIRONMENT RAM_SHARD_ROUNDS=20)
+ram_long_cluster_test(shard_faults 10 CASES Splits Repairs ENVIRONMENT RAM_SHARD_ROUNDS=20)
 ram_long_cluster_test(chaos 9 ENVIRONMENT RAM_CHAOS_ROUNDS=150)
 ram_long_cluster_test(hand_off_splits 9
   ENVIRONMENT RAM_HAND_OFF_ROUNDS=15 RAM_HAND_OFFS_BETWEEN=50000 RAM_BAD_NETWORK_SECONDS=60)
