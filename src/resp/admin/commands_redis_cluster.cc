@@ -236,8 +236,9 @@ const Command kRows[] = {
         "is when that node last changed its state. Buffer sizes are not measured, and are 0.",
         "array of maps; an error if this node cannot serve clients", if_enabled<links>, "0.4.0"),
     row("cluster|myid", "", 2, kAlways, "O(n), n: members",
-        "The ID of this node, in 40 digits. It changes when the node restarts.", "bulk",
-        if_enabled<with_topology<write_own_id>>, "0.3.0"),
+        "The ID of this node, in 40 digits. It changes at a restart, unless the node resumes from "
+        "its data directory.",
+        "bulk", if_enabled<with_topology<write_own_id>>, "0.3.0"),
     row("cluster|myshardid", "", 2, kAlways, "O(n), n: members",
         "The ID of this node's shard, in 40 digits.", "bulk",
         if_enabled<with_topology<write_shard_id>>, "0.5.0"),

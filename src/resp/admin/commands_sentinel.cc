@@ -244,7 +244,9 @@ const Command kRows[] = {
         "Like SENTINEL MASTER, as a list with one entry. Its name is `--master-name`.",
         "array of maps; empty if this node cannot serve clients", masters, "0.2.0"),
     row("sentinel|myid", "", 2, kAboutUs, "O(1)",
-        "The ID of this node, which changes when the node restarts.", "bulk", my_id, "0.2.0"),
+        "The ID of this node. It changes at a restart, unless the node resumes from its data "
+        "directory.",
+        "bulk", my_id, "0.2.0"),
     row("sentinel|replicas", "name", 3, kAboutUs, "O(n), n: members",
         "All nodes but the master. Unlike Redis replicas, they accept writes, and their reads are "
         "not stale.",

@@ -139,7 +139,7 @@ it so.
 
 A Redis command times out when the cluster makes no progress for
 [`--request-timeout`](options.md#defaults), which by default outlasts a usual failover. For a write,
-that time restarts whenever its node applies an earlier write, so a deep pipeline only takes longer.
+that time restarts whenever its node applies an earlier write, so a deep pipeline does not time out.
 A C++ or Erlang call waits for at most its timeout. Scripts have
 [their own limit](limits.md#scripts), and
 [blocking commands](../programming/queues.md#blocking-pops) their own timeout.

@@ -309,7 +309,8 @@ constexpr Metric kMetrics[] = {
      .help = "The memory that the process may use: that of its machine, cgroup or ulimit.",
      .of_server = room_bytes},
     {.name = "memory_data_bytes", .section = Section::kMemory, .redis = "mem_data",
-     .help = "What the data really takes, with holes and an arriving snapshot.",
+     .help = "The memory that the data takes, including gaps between values and a snapshot that "
+             "is being received.",
      .of_node = field<&NodeStatus::memory_data_bytes>},
     {.name = "memory_log_bytes", .section = Section::kMemory, .redis = "mem_replication_backlog",
      .help = "The Raft log in memory. It grows while a member lags.",
