@@ -435,7 +435,7 @@ constexpr Metric kMetrics[] = {
      .help = "1: this node's clock has misbehaved, so it has no read lease and refuses ephemeral "
              "keys and locks until it restarts.",
      .of_node = field<&NodeStatus::clock_distrusted>},
-    {.name = "level", .help = "The format level: 0 for ram 0.1, up to 5 for ram 0.6 and 0.7.",
+    {.name = "level", .help = "The format level: 0 for ram 0.1, up to 5 for ram 0.6 to 0.8.",
      .of_node = field<&NodeStatus::level>},
     {.name = "level_waits_for", .measure = Measure::kText,
      .help = "What holds the format level back; empty: nothing.",
