@@ -128,10 +128,12 @@ remove_selected(Key, Spec, #options{keypos = At} = Options) ->
         {Candidates, Indexed} = candidates(Bound, Row),
         remove(matching(Candidates, Compiled), Indexed, Options)
     end,
+    %% The index is part of decoding, or building it could use up the time of every batch.
+    Decode = fun(Stored) -> element(2, candidates(Bound, decode(Stored))) end,
     ram_catalog:retry(fun() ->
         Guarded = ram_catalog:describe(write, Options),
         ok = ram_catalog:confirm(Options),
-        rewrite(Key, Remove, Guarded)
+        ram_data:modify(Key, {bag, Decode, Remove}, Guarded)
     end).
 
 candidates([], #row{objects = Objects} = Row) ->
