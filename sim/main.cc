@@ -19,13 +19,14 @@ constexpr const char* kHelp =
     R"(usage: ram-sim --seed S [--nodes N] [--seconds T] [--mistake NAME]
                [--collections] [--delay-stable] [--disks] [--shards] [--twice]
                [--single-tries] [--operator] [--small-rooms] [--visits]
-               [--distant] [--controller] [--no-trace | --frames]
+               [--distant] [--controller] [--wrong-secret]
+               [--no-trace | --frames]
            replays one run, with its trace; --frames: with every frame, too
        ram-sim --from S --count N [--nodes N] [--seconds T] [--mistake NAME]
                [--collections] [--delay-stable] [--disks] [--shards] [--twice]
                [--single-tries] [--operator] [--jobs J] [--budget SECONDS]
                [--small-rooms] [--visits] [--distant] [--controller]
-               [--stop-at-first]
+               [--wrong-secret] [--stop-at-first]
            makes many runs, and prints the line that replays each that fails
        ram-sim --replay-file FILE [--jobs J]
            makes the runs that the lines of FILE name
@@ -44,6 +45,8 @@ constexpr const char* kHelp =
                   --disks, and then does only what the health codes advise
   --controller    an operator that acts as Kubernetes does: rollouts, undos and
                   scaling beside lost machines, with the Helm chart's options
+  --wrong-secret  an operator starts some nodes with a wrong cluster secret, reads
+                  what all nodes report, and then corrects the secret
   --small-rooms   gives nodes unequal rooms, in which most must drop their data to
                   receive a snapshot; an --operator also acts during a transfer
   --visits        sends most writes at a resting node without a full pass, as the
@@ -127,9 +130,10 @@ std::string parse(const std::vector<std::string>& words, Arguments& arguments) {
       options.shards = true;
       continue;
     }
-    if (flag == "--operator" || flag == "--controller") {
+    if (flag == "--operator" || flag == "--controller" || flag == "--wrong-secret") {
       options.has_operator = true;
       options.has_controller |= flag == "--controller";
+      options.wrong_secret |= flag == "--wrong-secret";
       continue;
     }
     if (flag == "--small-rooms") {
@@ -189,9 +193,10 @@ std::string parse(const std::vector<std::string>& words, Arguments& arguments) {
     }
   }
   if (options.has_operator && (options.shards || options.collections || options.delay_stable)) {
-    return "--operator and --controller exclude --shards, --collections, --single-tries and "
-           "--delay-stable";
+    return "--operator, --controller and --wrong-secret exclude --shards, --collections, "
+           "--single-tries and --delay-stable";
   }
+  if (options.has_controller && options.wrong_secret) return "--controller excludes --wrong-secret";
   return {};
 }
 

@@ -22,7 +22,11 @@ std::string replay_line(const RunOptions& options, const std::string& mistake) {
   if (options.delay_stable) line += " --delay-stable";
   if (options.disks) line += " --disks";
   if (options.shards) line += " --shards";
-  if (options.has_operator) line += options.has_controller ? " --controller" : " --operator";
+  if (options.wrong_secret) {
+    line += " --wrong-secret";
+  } else if (options.has_operator) {
+    line += options.has_controller ? " --controller" : " --operator";
+  }
   if (options.small_rooms) line += " --small-rooms";
   if (options.distant) line += " --distant";
   if (options.visits) line += " --visits";

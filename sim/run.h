@@ -32,6 +32,7 @@ struct RunOptions {
   bool distant = false;         // some nodes are far away, or have the options for that
   bool visits = false;          // a write at a resting node ends in NodeCore::send_only()
   bool has_controller = false;  // the operator acts as Kubernetes does, and makes no other mistakes
+  bool wrong_secret = false;    // the operator's only mistake is a wrong cluster secret
 };
 
 // Plain numbers, so that they can be sent from one process to another, and added up.

@@ -119,6 +119,8 @@ bool SimNetwork::admit(size_t from, size_t to, Lane lane, NodeId source, const S
     world_.line(from + 1, " > ", to + 1, " ", describe_frame(frame));
   }
   if (observer_) observer_(frame);
+  if (lane == Lane::kControl) pair(from, to).has_dialled = true;
+  if (!share_secret(from, to)) return false;
   if (tap_ && !tap_(from, source, to, frame)) return false;
   ++counters_.frames;
   counters_.bytes += frame.size();
@@ -226,7 +228,7 @@ void SimNetwork::send_loose(size_t from, size_t to, size_t lane, NodeId source,
   }
 }
 
-// The frame is lost if either end changes its address meanwhile.
+// The frame is lost if either end changes its address or secret meanwhile.
 void SimNetwork::deliver_at(WorldTime time, size_t from, size_t to, size_t lane, NodeId source,
                             const SharedBytes& frame) {
   world_.at(time, [=, this, moves = moves_[from] + moves_[to]] {
@@ -287,7 +289,7 @@ void SimNetwork::dial_later(size_t from, size_t to, size_t lane) {
   world_.after(random_duration(random_, milliseconds(1), milliseconds(400)), [=, this] {
     Stream& stream = pair(from, to).streams[lane];
     if (!stream.down) return;
-    if (pair(from, to).cut || pair(to, from).cut || !lives_(to)) {
+    if (pair(from, to).cut || pair(to, from).cut || !lives_(to) || !share_secret(from, to)) {
       dial_later(from, to, lane);
       return;
     }
@@ -335,7 +337,33 @@ bool SimNetwork::is_refused(size_t from, const std::string& address) const {
   return !lives_(to) && !is_cut(from, to) && !is_cut(to, from);
 }
 
+void SimNetwork::set_wrong_secret(size_t place, bool is_wrong) {
+  if (is_wrong) {
+    wrong_secrets_.insert(place);
+  } else {
+    wrong_secrets_.erase(place);
+  }
+  ++moves_[place];
+  for (size_t other = 0; other < places_; ++other) break_streams(other, place);
+}
+
+void SimNetwork::connect(size_t from, const std::string& address, Lane lane) {
+  if (lane != Lane::kControl) return;
+  const auto found = by_address_.find(address);
+  if (found != by_address_.end()) pair(from, found->second).has_dialled = true;
+}
+
+std::string SimNetwork::rejection(size_t from, const std::string& address) const {
+  const auto found = by_address_.find(address);
+  if (found == by_address_.end()) return {};
+  const size_t to = found->second;
+  if (share_secret(from, to) || !pairs_[from * places_ + to].has_dialled) return {};
+  if (!lives_(to) || is_cut(from, to) || is_cut(to, from)) return {};
+  return "it presented no known cluster secret";
+}
+
 void SimNetwork::on_crash(size_t place) {
+  for (size_t other = 0; other < places_; ++other) pair(place, other).has_dialled = false;
   if (!ordered_) return;
   for (size_t other = 0; other < places_; ++other) {
     for (size_t lane = 0; lane < kLaneCount; ++lane) {

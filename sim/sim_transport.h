@@ -10,6 +10,9 @@
 //
 // A cut is one-way; in an ordered network what is sent meanwhile waits, and is then delivered late
 // or lost with its stream.
+//
+// No frame passes between places with different secrets. As in production, a process learns of that
+// only if it has dialled the other's control lane.
 #pragma once
 
 #include <cstdint>
@@ -17,6 +20,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -93,6 +97,14 @@ class SimNetwork {
   // Whether a machine without a process refuses connections. Otherwise it is silent.
   void set_refuses(bool refuses) { refuses_ = refuses; }
   bool is_refused(size_t from, const std::string& address) const;
+  // Requires: no process runs at `place`. Frames that are under way from or to it are lost.
+  void set_wrong_secret(size_t place, bool is_wrong);
+  bool share_secret(size_t a, size_t b) const {
+    return wrong_secrets_.contains(a) == wrong_secrets_.contains(b);
+  }
+  // See node::Network.
+  void connect(size_t from, const std::string& address, Lane lane);
+  std::string rejection(size_t from, const std::string& address) const;
   // The process at `place` is gone, and its streams with it.
   void on_crash(size_t place);
   // Breaks the streams from one to the other.
@@ -125,6 +137,7 @@ class SimNetwork {
   };
   struct Pair {
     bool cut = false;
+    bool has_dialled = false;  // the sender's process has a control link, which may be down
     Duration distance{};
     size_t frame_bytes_max = SIZE_MAX;
     uint64_t bytes_per_ms = 0;   // 0: no limit
@@ -134,7 +147,7 @@ class SimNetwork {
   };
 
   Pair& pair(size_t from, size_t to) { return pairs_[from * places_ + to]; }
-  // Traces and counts a frame. False: the tap has dropped it.
+  // Traces and counts a frame. False: the tap has dropped it, or the secrets differ.
   bool admit(size_t from, size_t to, Lane lane, NodeId source, const SharedBytes& frame);
   void send_back(size_t from, size_t to, NodeId source, const SharedBytes& frame);
   Duration delay(size_t from, size_t to, size_t bytes);
@@ -152,7 +165,7 @@ class SimNetwork {
   const bool ordered_;
   std::vector<std::string> addresses_;
   const size_t places_;
-  std::vector<uint64_t> moves_;  // by place: how often its address has changed
+  std::vector<uint64_t> moves_;  // by place: how often its address or secret has changed
   std::map<std::string, size_t, std::less<>> by_address_;
   std::map<std::string, std::vector<std::string>> behind_;
   const Deliver deliver_;
@@ -161,6 +174,7 @@ class SimNetwork {
   Tap tap_;
   Observer observer_;
   bool refuses_ = false;
+  std::set<size_t> wrong_secrets_;  // these places all have the same wrong one
   NetworkWeather weather_;
   std::vector<Pair> pairs_;
   Counters counters_;
@@ -180,6 +194,12 @@ class SimTransport final : public node::Network {
   }
   bool is_refused(const std::string& address) const override {
     return network_.is_refused(place_, address);
+  }
+  void connect(const std::string& address, Lane lane) override {
+    network_.connect(place_, address, lane);
+  }
+  std::string rejection(const std::string& address) const override {
+    return network_.rejection(place_, address);
   }
   void forget(const std::string&) override {}
   std::optional<uint64_t> bytes_received(NodeId source, Lane lane) const override {

@@ -46,6 +46,8 @@ seed_modes=(
   '45 --from 90001 --seconds 15 --operator'
   '10 --from 1 --seconds 6 --controller --disks'
   '8 --from 1 --seconds 3 --controller'
+  '15 --from 1 --seconds 3 --wrong-secret --disks'
+  '15 --from 1 --seconds 3 --wrong-secret'
   '40 --from 100001 --seconds 10 --small-rooms'
   '20 --from 110001 --seconds 10 --small-rooms --disks'
   '10 --from 180001 --seconds 10 --small-rooms --collections'

@@ -185,12 +185,22 @@ void Fleet::restart(Place& place) {
   start(place);
 }
 
-Status Fleet::recover(Place& place) {
+void Fleet::restart_with_secret(const Group& group, bool is_wrong, bool kills) {
+  if (!kills) stop(group);
+  for (Place* place : group) {
+    kill(*place);
+    world_.line(is_wrong ? "WRONG" : "RIGHT", " SECRET at ", place->name());
+    network_.set_wrong_secret(place->number(), is_wrong);
+  }
+  for (Place* place : group) start(*place);
+}
+
+Status Fleet::recover(Place& place, bool others_are_dead) {
   if (!place.lives()) return Status::unavailable("the node is down");
   world_.line("RECOVER at ", place.name());
   const auto outcome = std::make_shared<std::optional<Status>>();
-  place.deliver([this, outcome](node::NodeCore& core, Instant now) {
-    core.recovery().recover(now, /*others_are_dead=*/true,
+  place.deliver([this, outcome, others_are_dead](node::NodeCore& core, Instant now) {
+    core.recovery().recover(now, others_are_dead,
                             [this, outcome](const Result<std::string>& report) {
                               world_.line("ram recover: ", report.status().message());
                               *outcome = report.status();

@@ -61,6 +61,9 @@ class Fleet {
   std::vector<std::string> server_list() const;
   // Blocks all traffic between `place` and the others. Null removes the firewall.
   void set_firewall(const Place* place) { firewalled_ = place; }
+  bool share_secret(const Place& a, const Place& b) const {
+    return network_.share_secret(a.number(), b.number());
+  }
 
   // Limits the links to `place`; 0 removes the limit.
   void limit_links_to(const Place& place, uint64_t bytes_per_ms);
@@ -100,8 +103,10 @@ class Fleet {
   void stop(const Group& group);
   void kill(Place& place);
   void restart(Place& place);
-  // `ram recover --others-are-dead`.
-  Status recover(Place& place);
+  // Stops or kills them all, and then starts them with the wrong secret or with the right one.
+  void restart_with_secret(const Group& group, bool is_wrong, bool kills);
+  // `ram recover`, with or without --others-are-dead.
+  Status recover(Place& place, bool others_are_dead = true);
 
   // ---- time ----
 

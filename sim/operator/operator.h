@@ -4,7 +4,8 @@
 // as early as possible. That excludes what no cluster can detect, such as an old copy of a
 // directory that starts while its original is unreachable. mistakes_of_nodes.cc has the mistakes
 // with names, addresses and flags, mistakes_of_disks.cc those with directories, and
-// mistakes_in_transfers.cc those that are made while a voter receives a snapshot.
+// mistakes_in_transfers.cc those that are made while a voter receives a snapshot. wrong_secret.cc
+// has the mistake of --wrong-secret.
 #pragma once
 
 #include <cstddef>
@@ -33,6 +34,8 @@ class Operator {
   static Plan draw_plan(Random& random, const Swarm& swarm);
   // One more, for a run with small rooms.
   static void add_transfer(Plan& plan, Random& random);
+  // The only mistake of a run with --wrong-secret.
+  static Mistake wrong_secret();
 
   Operator(Fleet& fleet, Advice& advice, Safety& safety, Tallies& tallies);
 
@@ -87,6 +90,9 @@ class Operator {
   void check_claims_beside(const Place& receiver);
   void leave_beside(const Place& receiver, Place& leaver);
   void evict_beside(const Place& receiver, Place& dead);
+
+  // ---- wrong_secret.cc ----
+  void use_wrong_secret();
 
   // ---- mistakes_of_disks.cc ----
   Place& make_copy(Place& original);

@@ -22,7 +22,8 @@ struct OperatorSetup {
 OperatorSetup draw_operator_setup(const World& world, const RunOptions& options) {
   Random random = world.stream("operator");
   const uint64_t dice = random.below(10);
-  const size_t drawn = dice == 0 && options.disks ? 1 : dice < 7 ? 3 : 5;
+  const bool may_be_alone = options.disks && !options.wrong_secret;
+  const size_t drawn = dice == 0 && may_be_alone ? 1 : dice < 7 ? 3 : 5;
   Swarm swarm = draw_swarm(world, options.nodes != 0 ? options.nodes : drawn, options.length);
   swarm.joiners = 0;
   swarm.non_voting.clear();
@@ -36,6 +37,7 @@ OperatorSetup draw_operator_setup(const World& world, const RunOptions& options)
   if (options.disks) swarm.disks.insert(0);
   Operator::Plan plan = Operator::draw_plan(random, swarm);
   if (options.small_rooms && swarm.founders >= 3) Operator::add_transfer(plan, random);
+  if (options.wrong_secret) plan.assign(1, Operator::wrong_secret());
   if (options.has_controller) {
     plan.clear();
     swarm.joiners = options.disks ? 0 : Controller::kSpares;
