@@ -141,14 +141,15 @@ foreach(case IN ITEMS Rejections Authorities Limits FullDisks SlowHandshakes)
   ram_cluster_test(advice_${case} FILE advice CASES ${case} LABELS more)
 endforeach()
 ram_cluster_test(released)
-# These run the last release, which the step `more` builds first.
+# These run 0.6.0, which the step `more` builds first.
 ram_cluster_test(security_0_6 FILE security CASES WithRelease LABELS more TIMEOUT 1800)
 ram_cluster_test(mistakes_0_6 FILE mistakes CASES WithReleaseMemoryOptions LABELS more TIMEOUT 1800)
 foreach(case IN ITEMS MemoryOnly Durable Sharded)
   ram_cluster_test(upgrade_0_6_${case} FILE upgrade_0_6 CASES ${case} LABELS more TIMEOUT 1800)
 endforeach()
-# These build an older version.
-foreach(part IN ITEMS upgrade upgrade_0_2 upgrade_0_3 upgrade_0_4 upgrade_0_5 upgrade_backups)
+# These build another release.
+foreach(part IN ITEMS upgrade upgrade_0_2 upgrade_0_3 upgrade_0_4 upgrade_0_5 upgrade_0_7
+                      upgrade_backups)
   ram_cluster_test(${part} LABELS long TIMEOUT 3300)
 endforeach()
 ram_cluster_test(restore_0_5 FILE restore CASES WithRelease05 LABELS long TIMEOUT 3300)
