@@ -37,7 +37,7 @@ TEST(OptionTable, AChoiceReadsWhatItWrote) {
 TEST(OptionTable, TheDocumentHasTheRanges) {
   std::ifstream file(RAM_SOURCE_DIR "/docs/reference/options.md");
   std::stringstream text;
-  text << file.rdbuf();
+  text << file.rdbuf() << "\n";  // the table may end the page
   const std::string table = "| option | range |\n|---|---|\n" + ranges_as_markdown() + "\n";
   EXPECT_NE(text.str().find(table), std::string::npos)
       << "put this into docs/reference/options.md, \"Ranges\":\n"
