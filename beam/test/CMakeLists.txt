@@ -38,6 +38,8 @@ foreach(part IN ITEMS dialyzer elixir tutorial ${suites})
                   LABELS process ${labels_of_${part}} NEEDS ${needs_of_${part}})
   set_tests_properties(beam_${part} PROPERTIES FIXTURES_REQUIRED beam)
 endforeach()
+# Its 3,000 callers need half a second of CPU time within one default timeout.
+set_tests_properties(beam_ram_large_values_SUITE PROPERTIES RUN_SERIAL ON)
 set_property(TEST beam_ram_cluster_SUITE APPEND PROPERTY
   ENVIRONMENT RAM_BROKEN_SYNC=$<TARGET_FILE:broken_sync>)
 

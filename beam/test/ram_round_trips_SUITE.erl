@@ -57,8 +57,7 @@ at_follower(Fun) ->
 await_lease() ->
     eventually(fun() -> ram:fetch(idle) =:= error andalso map_get(lease, ram:status()) end).
 
-%% The NIFs with which `Fun' and its keepers wait for the cluster, in order. A claim is erased in
-%% the background.
+%% The NIFs with which `Fun' and its keepers wait for the cluster, in order.
 waits(Fun) ->
     [1 = erlang:trace_pattern({ram_nif, Nif, Arity}, true, [])
      || {Nif, Arity} <- [{fence, 2}, {await_key, 4}, {table_size, 3}, {commit, 3}, {reserve, 4}]],
@@ -69,9 +68,22 @@ waits(Fun) ->
         receive {'DOWN', Monitor, _, _, Reason} -> normal = Reason end,
         Delivered = erlang:trace_delivered(all),
         receive {trace_delivered, _, Delivered} -> ok end,
-        [Nif || {trace, _, call, {ram_nif, Nif, Arguments}} <- messages(),
-                Nif =/= commit orelse not lists:keymember(erase, 1, lists:last(Arguments))]
+        for_the_cluster([{Nif, Arguments}
+                         || {trace, _, call, {ram_nif, Nif, Arguments}} <- messages()], [])
     end])).
+
+%% A claim is erased in the background. A writer can be woken just before its write is published to
+%% readers. Its read of that key then waits for its own node's thread, and for no message.
+for_the_cluster([], _) ->
+    [];
+for_the_cluster([{commit, [_, _, Operations]} | Calls], _) ->
+    [commit || not lists:keymember(erase, 1, Operations)] ++
+        for_the_cluster(Calls, [{Table, Key} || {put, Table, Key, _} <- Operations]);
+for_the_cluster([{await_key, [_, _, Table, Key]} | Calls], JustWritten) ->
+    [await_key || not lists:member({Table, Key}, JustWritten)] ++
+        for_the_cluster(Calls, JustWritten);
+for_the_cluster([{Nif, _} | Calls], JustWritten) ->
+    [Nif | for_the_cluster(Calls, JustWritten)].
 
 %% A commit takes two round trips at a follower. A lease can lapse, so the median call counts.
 calls_wait_only_for_what_they_read(_) ->
