@@ -33,7 +33,7 @@ class Library:
 
 def require(is_installed: object, package: str) -> dict[str, str]:
     if not is_installed:
-        npm.skip(f"{package} is not installed; ./test long --only protocol, as root, installs it")
+        npm.skip(f"{package} is not installed; run scripts/install_packages --also {package}")
     return {"PYTHONPATH": str(APPS), "PYTHONDONTWRITEBYTECODE": "1"}
 
 
