@@ -144,6 +144,14 @@ class Names(Project):
                 self.assertEqual(sorted(run.name for run in self.select(name)), expected, name)
             self.assertIn(expected[-1], [run.name for run in self.select(expected[-1])])
 
+    def test_a_program_runs_without_a_file_that_this_preset_does_not_build(self):
+        self.write("build/store/store_test", STORE_TEST)
+        self.write("store/steps_test.cc", "TEST(Steps, AreSeen) {}\n")
+        self.assertEqual(sorted(run.name for run in self.select("store")),
+                         ["store.Index", "store.Shapes/Model", "store.Table"])
+        for name in ("Steps", "steps_test"):
+            self.assertRaisesRegex(names.BadName, "lacks that test", self.run_test, name, 8)
+
     def test_an_unknown_name_is_refused(self):
         for name in ("Nothing", "Table.Nothing", "helper", "votes.Nothing", "*", "Vote"):
             self.assertRaisesRegex(names.BadName, "no step, suite or test", self.select, name)

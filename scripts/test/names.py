@@ -237,4 +237,7 @@ def resolve(name: str, entries: list[Entry], root: pathlib.Path,
         raise BadName(explain_unknown(name, parts, sources, root))
     if len(found) > 1:
         raise BadName(f"{name} has several meanings; choose one:\n  " + "\n  ".join(sorted(found)))
-    return list({run.name: run for run in found.popitem()[1]}.values())
+    title, runs = found.popitem()
+    # A whole program runs without the files that only other presets build.
+    runs = [run for run in runs if run.name != f"{title}.not_built"] or runs
+    return list({run.name: run for run in runs}.values())
