@@ -35,8 +35,10 @@ class Process(Protocol):
 
 def check_binary(binary: str = RAM, target: str = "") -> None:
     if not os.access(binary, os.X_OK):
-        command = f"cmake --build --preset release --target {target}" if target else "./run build"
-        sys.exit(f"{binary} is missing; type {command}")
+        # ./run configures the build without the tests, and so without these targets.
+        command = ("scripts/install_packages && cmake --preset release && "
+                   f"cmake --build --preset release --target {target}")
+        sys.exit(f"{binary} is missing; type {command if target else './run build'}")
 
 
 def ram_title(binary: str = RAM) -> str:
@@ -179,7 +181,10 @@ class Machine:
         text = f"{figures}\n{textwrap.fill(f'({ram_title()}; {self._name()}. {method})', 120)}\n"
         print(text, flush=True)
         print(self, file=sys.stderr)
-        if not only_print:
+        if only_print:
+            print(f"{RESULTS.name} is unchanged; only a full run without --print writes to it",
+                  file=sys.stderr)
+        else:
             write_between(RESULTS, name, text)
             if charted:
                 write_figures(name, charted)
