@@ -40,7 +40,7 @@ class MemoryOnly(upgrade_steps.MemoryOnly, Release):
         dump = self.dump.with_name("new.ram")
         self.must("dump", address_of(upgraded), "--output", dump)
         (old,) = self.enterContext(nodes.Nodes()).cluster(1, program=self.old)
-        self.must("load", dump, address_of(old), program=self.old)
+        self.must("load", "--users", dump, address_of(old), program=self.old)
         self.assertEqual(contents(old), self.stored)
 
 
