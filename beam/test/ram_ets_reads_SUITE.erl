@@ -213,8 +213,10 @@ no_lookup_finds_an_expired_row(_) ->
          [begin
               true = ram_ets:insert(model, Object),
               expect([Object], ram_ets:lookup(model, key), {Type, without_ttl}),
+              [{Stored, _}] = raw_rows(),
               true = ram:expire(key, Ttl, #{table => model}),
-              timer:sleep(Ttl + 1),  % cluster time is in whole milliseconds
+              timer:sleep(Ttl + 1),  % so that await_deadline/1, which polls slowly, rarely waits
+              await_deadline(Stored),
               Got = try apply(ram_ets, Read, [model, key | More]) catch error:badarg -> badarg end,
               expect(Absent, Got, {Type, Read, Object})
           end || Object <- [{key, 1}, {key, 1, 2}],
@@ -222,6 +224,13 @@ no_lookup_finds_an_expired_row(_) ->
                                           {lookup_element, [2], badarg}]],
          true = ram_ets:delete(model)
      end || Type <- [set, ordered_set, bag, duplicate_bag]].
+
+%% The node's estimate of cluster time can be some milliseconds behind, so a sleep is not enough.
+await_deadline(StoredKey) ->
+    ram_test:eventually(fun() ->
+        ram_nif:expires_before(<<"model">>, StoredKey, ram_nif:cluster_time())
+            orelse ram:fetch(StoredKey, #{table => {raw, model}, reads => stale}) =:= error
+    end).
 
 %% The first read of a run starts the removal of its own key, so the run reads two. Many other keys
 %% expire just before, which delays the leader's own removal.
@@ -247,10 +256,7 @@ no_transaction_finds_an_expired_key(_) ->
     end,
     Round = fun Round(How, Some, Tries) ->
         {ok, _, _} = ram_node:commit(Backlog ++ Puts, ram_deadline:in(30000)),
-        ram_test:eventually(fun() ->
-            ram_nif:expires_before(<<"model">>, ram_key:encode({b, 1}), ram_nif:cluster_time())
-                orelse ram:fetch({b, 1}, In#{reads => stale}) =:= error
-        end),
+        await_deadline(ram_key:encode({b, 1})),
         lists:member(true, [Check(How, Case) || Case <- Some]) orelse
             Tries > 1 andalso Round(How, Some, Tries - 1)
     end,
