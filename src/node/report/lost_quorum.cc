@@ -54,8 +54,11 @@ std::string Reporter::why_no_quorum(Instant now) const {
   const auto installs = [&](const consensus::Server& server) {
     return obstacle_of(now, server) == Obstacle::kSnapshot;
   };
-  if (std::string why = availability_.why_no_leader(now, installs); !why.empty()) return why;
   const Absences absent = absences(now);
+  if (const std::string why = availability_.why_no_leader(now, installs); !why.empty()) {
+    // This node's list of voters may be outdated, so a rejected node can still be the cause.
+    return absent.running.empty() ? why : why + "; " + absent.running.advice() + "; do that first";
+  }
   const size_t voters = node_.replica().latest().voters();
   std::string line =
       voters == 1 ? "the only voter cannot be reached"
