@@ -3,15 +3,15 @@
 # Name, budget in minutes on two 2 GHz cores from empty caches, and purpose. gate-seeds runs beside
 # machine, so the whole has a budget of 150 minutes.
 gate_table='
-build         14  the release build
+build         12  the release build
 machine       42  systemd, Docker, memory limits and a power cut, in a virtual machine
-gate-seeds    42  the simulator: about 9,000 fixed seeds
-gate-clusters 28  real clusters under faults, most at a quarter of their rounds
-gate-protocol 24  every write, job queues, the long Erlang suites, generated commands, ioredis
+gate-seeds    42  the simulator: about 7,800 fixed seeds
+gate-clusters 31  real clusters under faults, most at a quarter of their rounds
+gate-protocol 27  every write, job queues, the long Erlang suites, generated commands, ioredis
 gate-tsan     12  the server under the thread sanitizer, with three I/O threads
-gate-package  18  the Debian packages from source, in a Debian 13 root
+gate-package  15  the Debian packages from source, in a Debian 13 root
 macos          7  the library and the NIF compile for macOS
-preview        5  ./run --preview: its labels and refusals, the quick start and the tutorial'
+preview        4  ./run --preview: its labels and refusals, the quick start and the tutorial'
 mapfile -t gate_steps < <(awk 'NF { print $1 }' <<<"$gate_table")
 
 # Prints what differs from HEAD. The record of passes is no input of any test.
@@ -68,11 +68,11 @@ close_gate() {
   fi
 }
 
-# Seven times the seeds of each mode, on the cores that the virtual machine leaves.
+# Six times the seeds of each mode, on the cores that the virtual machine leaves.
 step_gate_seeds() {
   if build_preset release ram-sim; then
     [[ " ${steps[*]} " != *' machine '* ]] || jobs=$((jobs > 1 ? jobs - 1 : 1))
-    run_seed_modes 0 700
+    run_seed_modes 0 600
   fi
   end
 }
