@@ -92,6 +92,8 @@ class WithoutDns(Pods):
         self.assertIn("cannot resolve", first.status()["health_advice"])
         publish(self.places)
         third = self.pod(3).start().wait_ok()
+        # n1 looks up its join list only periodically, so n3 can come and go between two lookups.
+        first.wait_logged(f"{name_of(3)}:7379 resolves now")
         self.assertEqual(third.kill(signal.SIGTERM), 0)
         publish({i: self.places[i] for i in (1, 2)})
         first.wait_logged(f"(?s){name_of(3)}:7379 resolves now.*(?<!\\): )cannot resolve n3")
