@@ -26,6 +26,8 @@ import releases
 from compile_commands import PLAIN, PROCESSORS, ROOT, Target, read_targets
 
 REMEDY = "rename it, or give its file a namespace of its own"
+# A target's flags are for GCC. Debian 12's Asio does not detect clang's coroutines.
+CLANG_FLAGS = ["-w", "-DASIO_HAS_CO_AWAIT"]
 
 
 def query(sources: list[str]) -> str:
@@ -61,7 +63,8 @@ def check(target: Target, root: str) -> list[str]:
             file.writelines(f'#include "{os.path.join(root, each)}"\n' for each in target.sources)
         with open(commands, "w", encoding="utf-8") as file:
             file.write(query(target.sources))
-        done = subprocess.run(["clang-query", "-f", commands, unit, "--", *target.flags, "-w"],
+        done = subprocess.run(["clang-query", "-f", commands, unit, "--", *target.flags,
+                               *CLANG_FLAGS],
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
                               check=False)
     said = done.stdout.replace(root + "/", "")
