@@ -47,13 +47,6 @@ def wait_for_reason(at, words):
     nodes.wait_until(lambda: words in at.status()["health_reason"], f"{at.name} says: {words}")
 
 
-def tcp_timeouts(node):
-    """The count of retransmission timeouts in the node's namespace. Each lasts at least 200 ms."""
-    with open(f"/proc/{node.process.pid}/net/netstat", encoding="ascii") as counters:
-        names, values = (line.split() for line in counters if line.startswith("TcpExt:"))
-    return int(values[names.index("TCPTimeouts")])
-
-
 @contextlib.contextmanager
 def repeating(step):
     """Calls `step` again and again, on another thread."""
@@ -203,25 +196,15 @@ class Measured(unittest.TestCase):
                            follower.status()["term"] - term)
 
     def test_a_large_value_on_slow_links(self):
-        # The value overflows the links' queues. If TCP times out on the connections to both
-        # followers, neither answers for 225 ms, and an election is correct. That is rare, and only
-        # such an attempt is repeated.
-        for _ in range(2):
-            with cluster() as (_, leader, follower, _):
-                term = leader.status()["term"]
-                before = tcp_timeouts(leader)
-                NETWORK.every_path(rate=2e6)
-                # The transfer takes longer than the request timeout.
-                with contextlib.suppress(resp.Unknown):
-                    leader.ask("SET", "large", "x" * (4 << 20))
-                wait_for_write(follower)
-                timeouts = tcp_timeouts(leader) - before
-                if follower.status()["term"] == term or timeouts < 2:
-                    self.assertEqual(follower.ask("STRLEN", "large"), 4 << 20)
-                    self.assertEqual(follower.status()["term"], term)
-                    return
-                print(f"a_large_value_on_slow_links: an election, and {timeouts} TCP timeouts")
-        self.fail("both attempts had an election and at least two TCP timeouts")
+        with cluster() as (_, leader, follower, _):
+            term = leader.status()["term"]
+            NETWORK.every_path(rate=2e6)
+            # The transfer takes longer than the request timeout.
+            with contextlib.suppress(resp.Unknown):
+                leader.ask("SET", "large", "x" * (4 << 20))
+            wait_for_write(follower)
+            self.assertEqual(follower.ask("STRLEN", "large"), 4 << 20)
+            self.assertEqual(follower.status()["term"], term)
 
     def test_mtu_mismatch_at_a_voter(self):
         with cluster() as (group, leader, victim, other):
