@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <string>
 #include <thread>
@@ -322,6 +323,33 @@ TEST_F(Crowd, MessagesCannotOutrunTheReviews) {
   EXPECT_GT(peak, 210 * kMiB);
   EXPECT_LT(peak, 244 * kMiB / 16 * 15);
   EXPECT_GT(evicted(), 0U);
+}
+
+// Each sharer is further behind than the others, but closing all of them would free little.
+TEST_F(Crowd, SubscribersThatShareAFewMessagesOutlastThoseWithManyCopies) {
+  constexpr size_t kMiB = 1'024 * kKiB;
+  static size_t resident = 0;
+  FrontOptions options{.memory_room = 244 * kMiB,
+                       .resident_bytes = []() -> uint64_t { return resident; }};
+  options.share_memory(128 * kMiB);
+  make_front(std::move(options));
+  std::array<TestClient*, 13> sharers{};
+  for (TestClient*& sharer : sharers) sharer = &deaf("SUBSCRIBE long\r\n");
+  std::array<TestClient*, 12> copiers{};
+  for (TestClient*& copier : copiers) copier = &deaf("SUBSCRIBE short\r\n");
+  const auto publish = [&](const std::string& channel, size_t count, size_t bytes) {
+    for (size_t i = 0; i < count && evicted() == 0; ++i) {
+      front_->channels().tell_here(channel, std::string(bytes, 'm'));
+      // A real stream copies short messages.
+      for (TestClient* const copier : copiers) copier->wire.shared.clear();
+      resident = 200 * kMiB + front_->report().unread_bytes;
+      settle();
+    }
+  };
+  publish("long", 32, 100'000);
+  publish("short", 5'000, 500);
+  EXPECT_GT(evicted(), 0U);
+  for (const TestClient* const sharer : sharers) EXPECT_FALSE(sharer->wire.closed);
 }
 
 // ---- pipelines that are written whole ----

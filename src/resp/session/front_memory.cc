@@ -283,15 +283,24 @@ void FrontMemory::take_back(Instant now, ClientMemory::Need need) {
       holders.push_back({holding, bytes, connection});
     }
   }
-  std::ranges::stable_sort(holders, std::greater(), [](const Holder& holder) {
+  // A message is freed with the last of its subscribers, so each stands for a part.
+  const size_t sharers =
+      std::max<size_t>(shared / std::max<size_t>(channels_.unread_bytes(), 1), 1);
+  const auto freed_by = [sharers](const Holder& holder) {
+    return holder.bytes - holder.holding.shared_bytes + holder.holding.shared_bytes / sharers;
+  };
+  // Those who are furthest behind go first, unless subscribers mostly hold their own copies.
+  const bool is_mostly_shared = 2 * channels_.unread_bytes() >= message_bytes;
+  std::ranges::stable_sort(holders, std::greater(), [&](const Holder& holder) {
     // A client that waits for memory may read once it has written its pipeline.
     return std::tuple(!holder.holding.has_more_to_lose, holder.holding.is_stalled,
                       holder.holding.is_stalled && !holder.connection->waits_for_memory(),
-                      holder.bytes);
+                      is_mostly_shared ? holder.bytes : freed_by(holder));
   });
   // Otherwise another front has larger holders.
   const bool has_most = lent_.published() >= all_lent / server_.front_count();
-  for (const auto& [holding, bytes, connection] : holders) {
+  for (const Holder& holder : holders) {
+    const auto& [holding, bytes, connection] = holder;
     if (holding.has_more_to_lose && all_lent <= budget_.share) break;
     const bool is_awaited = (need.from_pool > 0 && holding.has_grant) ||
                             (need.to_borrow > 0 && !connection->waits_for_memory());
@@ -303,10 +312,7 @@ void FrontMemory::take_back(Instant now, ClientMemory::Need need) {
         holding.is_stalled ? short_by > 0 || is_awaited
                            : short_by > 0 && has_most && all_lent > budget_.share && is_recalled;
     if (!is_needed || !connection->give_back_memory(holding)) continue;
-    // A message is freed with the last of its subscribers, so each stands for a part.
-    const size_t sharers =
-        std::max<size_t>(shared / std::max<size_t>(channels_.unread_bytes(), 1), 1);
-    const size_t freed = bytes - holding.shared_bytes + holding.shared_bytes / sharers;
+    const size_t freed = freed_by(holder);
     short_by = here::minus(short_by, freed);
     need.to_borrow = here::minus(need.to_borrow, freed);
     if (holding.has_grant) need.from_pool = here::minus(need.from_pool, freed);
