@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include <array>
+#include <atomic>
 #include <chrono>
 #include <csignal>
 #include <cstdlib>
@@ -155,9 +156,14 @@ TEST_F(HostProcess, AChildKeepsTheProgramsOwnDescriptors) {
   while (true) ::pause();
 }
 
+// A listener's exit() leaves its node running. LeakSanitizer would report that node's entries,
+// because it cannot follow the tagged pointers of the hash index.
+std::atomic<bool> exits_from_listener = false;
+
 // Holds a listener back until the main thread has let go of the globals.
 void exit_after(std::latch& armed) {
   armed.wait();
+  exits_from_listener = true;
   std::exit(7);
 }
 
@@ -354,3 +360,8 @@ TEST_F(HostProcess, CallsAfterAnIoErrorReportIt) {
 
 }  // namespace
 }  // namespace ram::testing::process
+
+// NOLINTNEXTLINE(bugprone-reserved-identifier,readability-identifier-naming): the sanitizer's hook
+extern "C" [[gnu::visibility("default")]] int __lsan_is_turned_off() {
+  return ram::testing::process::exits_from_listener ? 1 : 0;
+}
