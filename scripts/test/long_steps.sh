@@ -59,7 +59,7 @@ step_bugs() {
 # Suites that take minutes when sanitized: mostly simulated clusters and disks. The step asan-units
 # leaves them to the step sanitizers.
 # Add no parentheses: ctest ignores a pattern with more than nine groups.
-slow_under_asan='^(sim[.].*|store.Store(Steps|Tables|Trees|Model)|consensus.ReplicaSim|'
+slow_under_asan='^(sim[._].*|store.Store(Steps|Tables|Trees|Model)|consensus.ReplicaSim|'
 slow_under_asan+='disk.Crashes|machine.(MachineModel|MachineShortPaths|Level(Two|Three|Four|Five))|'
 slow_under_asan+='node.(NodeCore.+|Core(Health|Joiners|Survivors|TwoClusters|Upkeep)|Founding.*|'
 slow_under_asan+='Identity.*|Owned.*|Endings.*|Memory|Eviction|Rescue|Receiver.+|Relaying.*)|'
@@ -129,7 +129,7 @@ step_models() {
 
 step_sanitizers() {
   local nodes
-  if build_preset asan unit_tests sim_test ram-sim; then
+  if build_preset asan unit_tests sim_test sim_fleet_test ram-sim; then
     run_ctest asan -R "$slow_under_asan" -j "$jobs"
     for nodes in 3 5; do
       run_seeds build/asan --from 1 --count 1000 --nodes "$nodes" --seconds 10 --budget 90
