@@ -116,6 +116,8 @@ def play(crowd, setting):
         receiver = others[1] if setting.role == "sender of a snapshot" else None
         if receiver:
             bed.leave_behind(receiver, [leader, others[0]])
+        if setting.is_full and (setting.has_disk or receiver):
+            crowd = crowd.beside_old_versions()
         term = node.status().get("term")
         with peak_of(node, bed.ports_of(node)) as peak:
             try:
