@@ -128,7 +128,7 @@ ram_cluster_test(stalled_clients LABELS more)
 ram_cluster_test(crowds CASES Generated Drawn Reported LABELS more)
 ram_cluster_test(large_work LABELS more)
 ram_cluster_test(crowds_long FILE crowds CASES Generated LABELS long TIMEOUT 3300
-                 ENVIRONMENT RAM_CROWDS=3-100,1045,1047,2039,2051)
+                 ENVIRONMENT RAM_CROWDS=3-100,42,1045,1047,2039,2051)
 ram_cluster_test(crowds_drawn FILE crowds CASES Drawn LABELS long TIMEOUT 3300
                  ENVIRONMENT RAM_CROWDS=1-100,5016,5027,6055,7085)
 ram_cluster_test(crowds_every_command FILE crowds CASES EveryCommand LABELS long TIMEOUT 3300)
@@ -184,7 +184,7 @@ endforeach()
 # ram_long_cluster_test(PART MINUTES ...), for `./test long`; the logs have figures.
 #
 # MINUTES is an estimate for one core, by which ctest starts the longest first. Two run at a time,
-# so keep the sum under 80: with the upgrades above, all then take about 50 minutes.
+# so keep the sum under 80: they then take about 45 minutes, and the crowds 20 more.
 function(ram_long_cluster_test part minutes)
   ram_cluster_test(${part} LABELS long TIMEOUT 3300 ${ARGN})
   math(EXPR seconds "60 * ${minutes}")
