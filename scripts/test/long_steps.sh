@@ -5,7 +5,7 @@
 long_table='
 tsan         20  thread sanitizer: unit tests that have threads, and protocol tests
 many-seeds   65  the simulator: 110 s of seeds in each of its modes
-sanitizers   20  more seeds, and the slow tests, under ASan and TSan
+sanitizers   45  more seeds, and the slow tests, under ASan and TSan
 variants     10  each protocol suite with the disks and I/O threads that CI leaves out
 protocol     40  generated commands, client libraries, job queues, a migration of a million keys
 clusters     65  real clusters under faults
