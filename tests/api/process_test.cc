@@ -361,7 +361,7 @@ TEST_F(HostProcess, CallsAfterAnIoErrorReportIt) {
 }  // namespace
 }  // namespace ram::testing::process
 
-// NOLINTNEXTLINE(bugprone-reserved-identifier,readability-identifier-naming): the sanitizer's hook
+// NOLINTNEXTLINE(*-reserved-identifier,readability-identifier-naming): the sanitizer's hook
 extern "C" [[gnu::visibility("default")]] int __lsan_is_turned_off() {
   return ram::testing::process::exits_from_listener ? 1 : 0;
 }
