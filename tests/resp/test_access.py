@@ -13,6 +13,7 @@ from support import Raw, nodes
 NOPERM = b"-NOPERM this user has no permissions to run the 'get' command\r\n"
 OK = b"+OK\r\n"
 NOAUTH = b"-NOAUTH Authentication required.\r\n"
+LOADING = b"-LOADING this node is loading or saving its data\r\n"
 
 # A failure names the seed; RAM_SEED replays it.
 SEED = int(os.environ.get("RAM_SEED", "1"))
@@ -108,7 +109,9 @@ class ThreeNodes(unittest.TestCase):
         node.start()
         nodes.wait_until(lambda: "clients at" in node.log(), "it listens")
         with Raw(node.client_port) as stranger:
-            self.assertEqual(stranger.ask("RAM.LEAVE"), NOAUTH)
+            # A durable node listens before it has read its directory, which may hold users.
+            nodes.wait_until(lambda: (reply := stranger.ask("RAM.LEAVE")) == NOAUTH
+                             or self.assertEqual(reply, LOADING), "it has read its directory")
         client = self.log_in(node, "pw")
         change = ("CONFIG", "SET", "max-clients", "77")
         for words in (change, ("RAM.LEAVE",), ("RAM.RECOVER",), ("CLIENT", "KILL", "ID", "9")):
