@@ -126,7 +126,8 @@ add_library(ram_step_timer MODULE EXCLUDE_FROM_ALL step_timer.cc)
 target_link_libraries(ram_step_timer PRIVATE ${CMAKE_DL_LIBS})
 ram_resp_entry(every_write_long every_write CASES Long LABELS long TIMEOUT 3300
   ENVIRONMENT RAM_STEP_TIMER=$<TARGET_FILE:ram_step_timer>)
-set_tests_properties(resp_every_write_long PROPERTIES COST 900)  # ctest starts it first
+# Its longest steps mostly wait for cache misses, so other tests would add to their CPU time.
+set_tests_properties(resp_every_write_long PROPERTIES RUN_SERIAL ON)
 set_property(TEST resp_every_write_long APPEND PROPERTY REQUIRED_FILES
              $<TARGET_FILE:ram_step_timer>)
 ram_resp_entry(generated_long generated CASES Generated LABELS long TIMEOUT 3300
