@@ -2,8 +2,8 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
-#include <array>
 #include <chrono>
+#include <cstddef>
 #include <string>
 #include <thread>
 #include <utility>
@@ -300,18 +300,45 @@ TEST_F(Crowd, ReadersThatOneEntryWakesTakeTurns) {
   for (TestClient* const reader : readers) EXPECT_TRUE(reader->replies().ends_with(bulk(large_)));
 }
 
-// The clock stands still, as on an infinitely fast machine.
-TEST_F(Crowd, MessagesCannotOutrunTheReviews) {
-  constexpr size_t kMiB = 1'024 * kKiB;
-  constexpr size_t kChannels = 4;
-  static size_t resident = 0;
-  FrontOptions options{.memory_room = 244 * kMiB,
-                       .resident_bytes = []() -> uint64_t { return resident; }};
-  options.share_memory(128 * kMiB);
-  make_front(std::move(options));
-  for (size_t i = 0; i < 4 * kChannels; ++i) {
-    deaf(request({"SUBSCRIBE", std::to_string(i % kChannels)}));
+// ---- subscribers on a node with 244 MiB of room ----
+
+class CrowdOfSubscribers : public Crowd {
+ protected:
+  static constexpr size_t kMiB = 1'024 * kKiB;
+  static inline size_t resident = 0;
+
+  CrowdOfSubscribers() {
+    resident = 0;
+    FrontOptions options{.memory_room = 244 * kMiB,
+                         .resident_bytes = []() -> uint64_t { return resident; }};
+    options.share_memory(128 * kMiB);
+    make_front(std::move(options));
   }
+
+  std::vector<TestClient*> subscribe(size_t count, const std::string& channel) {
+    std::vector<TestClient*> group(count);
+    for (TestClient*& client : group) client = &deaf(request({"SUBSCRIBE", channel}));
+    return group;
+  }
+  // A real stream copies short messages, as `copiers` do here. Stops when a client is closed.
+  void publish(const std::string& channel, size_t count, size_t bytes,
+               const std::vector<TestClient*>& copiers = {}) {
+    for (size_t i = 0; i < count && evicted() == 0; ++i) {
+      front_->channels().tell_here(channel, std::string(bytes, 'm'));
+      for (TestClient* const copier : copiers) copier->wire.shared.clear();
+      resident = 200 * kMiB + front_->report().unread_bytes;
+      settle();
+    }
+  }
+  static ptrdiff_t closed(const std::vector<TestClient*>& group) {
+    return std::ranges::count_if(group, [](const TestClient* each) { return each->wire.closed; });
+  }
+};
+
+// The clock stands still, as on an infinitely fast machine.
+TEST_F(CrowdOfSubscribers, MessagesCannotOutrunTheReviews) {
+  constexpr size_t kChannels = 4;
+  for (size_t i = 0; i < kChannels; ++i) subscribe(4, std::to_string(i));
   const std::string text(64 * kKiB, 'm');
   size_t peak = 0;
   for (size_t i = 0; i < 80 * kMiB / text.size(); ++i) {
@@ -326,30 +353,36 @@ TEST_F(Crowd, MessagesCannotOutrunTheReviews) {
 }
 
 // Each sharer is further behind than the others, but closing all of them would free little.
-TEST_F(Crowd, SubscribersThatShareAFewMessagesOutlastThoseWithManyCopies) {
-  constexpr size_t kMiB = 1'024 * kKiB;
-  static size_t resident = 0;
-  FrontOptions options{.memory_room = 244 * kMiB,
-                       .resident_bytes = []() -> uint64_t { return resident; }};
-  options.share_memory(128 * kMiB);
-  make_front(std::move(options));
-  std::array<TestClient*, 13> sharers{};
-  for (TestClient*& sharer : sharers) sharer = &deaf("SUBSCRIBE long\r\n");
-  std::array<TestClient*, 12> copiers{};
-  for (TestClient*& copier : copiers) copier = &deaf("SUBSCRIBE short\r\n");
-  const auto publish = [&](const std::string& channel, size_t count, size_t bytes) {
-    for (size_t i = 0; i < count && evicted() == 0; ++i) {
-      front_->channels().tell_here(channel, std::string(bytes, 'm'));
-      // A real stream copies short messages.
-      for (TestClient* const copier : copiers) copier->wire.shared.clear();
-      resident = 200 * kMiB + front_->report().unread_bytes;
-      settle();
-    }
-  };
+TEST_F(CrowdOfSubscribers, ThoseThatShareAFewMessagesOutlastThoseWithManyCopies) {
+  const std::vector<TestClient*> sharers = subscribe(13, "long");
+  const std::vector<TestClient*> copiers = subscribe(12, "short");
   publish("long", 32, 100'000);
-  publish("short", 5'000, 500);
-  EXPECT_GT(evicted(), 0U);
-  for (const TestClient* const sharer : sharers) EXPECT_FALSE(sharer->wire.closed);
+  publish("short", 5'000, 500, copiers);
+  EXPECT_GT(closed(copiers), 0);
+  EXPECT_EQ(closed(sharers), 0);
+}
+
+TEST_F(CrowdOfSubscribers, OneThatIsFarBehindAloneGoesBeforeThoseWithCopies) {
+  const std::vector<TestClient*> alone = subscribe(1, "own");
+  const std::vector<TestClient*> sharers = subscribe(100, "long");
+  const std::vector<TestClient*> copiers = subscribe(30, "short");
+  publish("own", 60, 100'000);
+  publish("long", 20, 100'000);
+  publish("short", 5'000, 500, copiers);
+  EXPECT_EQ(closed(alone), 1);
+  EXPECT_EQ(closed(sharers) + closed(copiers), 0);
+}
+
+TEST_F(CrowdOfSubscribers, TheFloodedGoFirstAlsoWithSeveralFronts) {
+  const Front second(*server_, [] {});
+  const Front third(*server_, [] {});
+  const Front fourth(*server_, [] {});
+  const std::vector<TestClient*> flooded = subscribe(80, "long");
+  const std::vector<TestClient*> copiers = subscribe(20, "short");
+  publish("short", 700, 500, copiers);
+  publish("long", 400, 100'000);
+  EXPECT_GT(closed(flooded), 0);
+  EXPECT_EQ(closed(copiers), 0);
 }
 
 // ---- pipelines that are written whole ----

@@ -266,41 +266,48 @@ void FrontMemory::take_back(Instant now, ClientMemory::Need need) {
     Connection::Holding holding;
     size_t bytes;
     Connection* connection;
+    size_t freed = 0;  // by closing it
   };
   std::vector<Holder> holders;
   size_t shared = 0;
-  // Of the server, if its other fronts are like this one. They share the large messages.
-  size_t message_bytes = channels_.unread_bytes();
+  size_t copied = 0;  // short messages, of which each subscriber has its own copy
   for (const auto& [id, connection] : connections_) {
     const Connection::Holding holding = connection->review_memory(now);
     shared += holding.shared_bytes;
-    if (here::gets_messages(*connection)) {
-      message_bytes += holding.lent_bytes * server_.front_count();
-    }
+    if (here::gets_messages(*connection)) copied += holding.lent_bytes;
     const size_t bytes = holding.lent_bytes + holding.shared_bytes +
                          (budget_.is_overdrawn ? holding.socket_bytes : 0);
     if (holding.is_lent && bytes >= here::kTakenBytesMin) {
       holders.push_back({holding, bytes, connection});
     }
   }
-  // A message is freed with the last of its subscribers, so each stands for a part.
-  const size_t sharers =
+  // A message is freed with the last of its subscribers, so each stands for a part. One that is far
+  // behind the others shares most of its messages with none of them.
+  const size_t average_sharers =
       std::max<size_t>(shared / std::max<size_t>(channels_.unread_bytes(), 1), 1);
-  const auto freed_by = [sharers](const Holder& holder) {
-    return holder.bytes - holder.holding.shared_bytes + holder.holding.shared_bytes / sharers;
-  };
+  const auto shared_of = [](const Holder& holder) { return holder.holding.shared_bytes; };
+  std::vector<size_t> backlogs(holders.size());
+  std::ranges::transform(holders, backlogs.begin(), shared_of);
+  std::ranges::sort(backlogs);
+  for (Holder& holder : holders) {
+    const size_t backlog = shared_of(holder);
+    const auto similar = backlogs.end() - std::ranges::lower_bound(backlogs, backlog / 2);
+    const size_t sharers = std::min(average_sharers, static_cast<size_t>(similar));
+    holder.freed = holder.bytes - backlog + backlog / sharers;
+  }
   // Those who are furthest behind go first, unless subscribers mostly hold their own copies.
-  const bool is_mostly_shared = 2 * channels_.unread_bytes() >= message_bytes;
+  const bool is_mostly_shared = channels_.unread_bytes() >= copied;
   std::ranges::stable_sort(holders, std::greater(), [&](const Holder& holder) {
     // A client that waits for memory may read once it has written its pipeline.
     return std::tuple(!holder.holding.has_more_to_lose, holder.holding.is_stalled,
                       holder.holding.is_stalled && !holder.connection->waits_for_memory(),
-                      is_mostly_shared ? holder.bytes : freed_by(holder));
+                      is_mostly_shared ? holder.bytes : holder.freed);
   });
   // Otherwise another front has larger holders.
   const bool has_most = lent_.published() >= all_lent / server_.front_count();
-  for (const Holder& holder : holders) {
-    const auto& [holding, bytes, connection] = holder;
+  // This front's large messages, and the copies of all fronts if the others are like this one.
+  const size_t message_bytes = channels_.unread_bytes() + copied * server_.front_count();
+  for (const auto& [holding, bytes, connection, freed] : holders) {
     if (holding.has_more_to_lose && all_lent <= budget_.share) break;
     const bool is_awaited = (need.from_pool > 0 && holding.has_grant) ||
                             (need.to_borrow > 0 && !connection->waits_for_memory());
@@ -312,7 +319,6 @@ void FrontMemory::take_back(Instant now, ClientMemory::Need need) {
         holding.is_stalled ? short_by > 0 || is_awaited
                            : short_by > 0 && has_most && all_lent > budget_.share && is_recalled;
     if (!is_needed || !connection->give_back_memory(holding)) continue;
-    const size_t freed = freed_by(holder);
     short_by = here::minus(short_by, freed);
     need.to_borrow = here::minus(need.to_borrow, freed);
     if (holding.has_grant) need.from_pool = here::minus(need.from_pool, freed);
