@@ -80,8 +80,7 @@ class Habit:
     is_late: bool = False  # it pauses once before it reads
     greeting: tuple = ()  # a request and its reply, before the crowd starts
     may_be_stopped: bool = False  # it pipelines writes that have large replies
-    exceeds_share: bool = False  # one request needs more memory than the clients are sure to have
-    may_be_refused: bool = False  # at the node's ceiling
+    heap_bytes: int = 0  # of its script
     connections: int = 1  # each round uses the next one, and each gets at least one round
     # If not None, `replies` is only how they end, and they may have errors that match this.
     errors: re.Pattern = None
@@ -174,7 +173,7 @@ def heavy_scripts(chance, count, _):
                 return #heap"""
     return f"scripts with heaps of {megabytes} MB", [
         Habit(command("EVAL", script, 0, megabytes), b":%d\r\n" % (10 * megabytes),
-              exceeds_share=megabytes > 8)
+              heap_bytes=megabytes * 1_000_000)
     ] * min(count, 150 // megabytes)
 
 
@@ -326,11 +325,10 @@ class Crowd:
         each = POOLED_CONNECTION_BYTES + TLS_CONNECTION_BYTES * has_tls
         return each * sum(habit.connections - 1 for habit in self.habits)
 
-    def beside_old_versions(self):
-        """A full node's snapshot may keep so many that the clients have only their share."""
-        return dataclasses.replace(self, habits=[
-            dataclasses.replace(habit, may_be_refused=habit.exceeds_share)
-            for habit in self.habits])
+    def room_for_heaps(self):
+        """What the sizing rule adds for its largest script."""
+        largest = max(habit.heap_bytes for habit in self.habits)
+        return largest * 3 // 2 if largest > 8 << 20 else 0
 
 
 def with_pace(chance, kind, habits):
@@ -396,8 +394,6 @@ class Failure(AssertionError):
 WOULD_BLOCK = (BlockingIOError, ssl.SSLWantReadError, ssl.SSLWantWriteError)
 CHUNK_BYTES = 256 << 10
 ERROR = re.compile(rb"\n-([A-Z]{3,} [ -~]*)\r")
-AT_CEILING = (b"-OOM this command needs more memory than the node has free; nothing was applied",
-              b"-TRYAGAIN other clients hold the memory that this command needs; nothing was")
 
 
 def talk(connection, request, reply):
@@ -484,14 +480,11 @@ class Member:
         habit = self.habit
         at = next((n for n, byte in enumerate(piece)
                    if habit.replies[self.received + n:self.received + n + 1] != bytes([byte])))
-        if (habit.may_be_stopped and b"-TRYAGAIN".startswith(piece[at:at + 9])
+        if not (habit.may_be_stopped and b"-TRYAGAIN".startswith(piece[at:at + 9])
                 and now - self.round_began >= OVERDUE_SECONDS):
-            self.errors["TRYAGAIN to an overdue pipeline"] += 1
-        elif habit.may_be_refused and piece.startswith(AT_CEILING):
-            self.errors["a refusal at the ceiling"] += 1
-        else:
             raise Failure(f"{habit.requests[:50]!r} got {piece[max(0, at - 10):at + 150]!r} at "
                           f"byte {self.received + at} of its replies")
+        self.errors["TRYAGAIN to an overdue pipeline"] += 1
         self.is_done = True
 
     def check_errors(self, piece):

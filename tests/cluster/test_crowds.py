@@ -99,12 +99,20 @@ class Election(Exception):
     """Commands may fail during an election, which a stall of the machine can cause."""
 
 
+def room_for(crowd, setting):
+    """A large heap gets its part of the sizing rule only beside the old versions of a snapshot."""
+    room = ROOM + crowd.further_room(setting.has_tls)
+    if setting.is_full and (setting.has_disk or setting.role == "sender of a snapshot"):
+        room += crowd.room_for_heaps()
+    return room
+
+
 def play(crowd, setting):
     """Returns the peak of the node's memory, and the slowest command of another client."""
     flags = ["--when-full", "volatile-lru"]
     if setting.io_threads:
         flags += ["--io-threads", str(setting.io_threads)]
-    room = ROOM + crowd.further_room(setting.has_tls)
+    room = room_for(crowd, setting)
     with light.Testbed(LIMIT, room, flags, disks=setting.has_disk, tls=setting.has_tls) as bed:
         cluster = bed.cluster(1 if setting.role == "single" else 3)
         leader = nodes.leader_of(cluster)
@@ -116,8 +124,6 @@ def play(crowd, setting):
         receiver = others[1] if setting.role == "sender of a snapshot" else None
         if receiver:
             bed.leave_behind(receiver, [leader, others[0]])
-        if setting.is_full and (setting.has_disk or receiver):
-            crowd = crowd.beside_old_versions()
         term = node.status().get("term")
         with peak_of(node, bed.ports_of(node)) as peak:
             try:
@@ -146,7 +152,7 @@ class Case(unittest.TestCase):
             except Election as election:
                 self.assertTrue(repeats_left, election)
                 print(f"repeated after an election: {election}", file=sys.stderr)
-        room = ROOM + crowd.further_room(setting.has_tls)
+        room = room_for(crowd, setting)
         print(f"{name}: peak {light.mib(peak)} of {light.mib(room)}, slowest small command "
               f"{slowest:.2f} s, {time.monotonic() - began:.0f} s", file=sys.stderr)
         # A sanitizer has its own allocator, and is many times slower.
