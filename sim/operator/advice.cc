@@ -130,6 +130,8 @@ bool Advice::act(Place& place, const HealthReason& reason) {
     case HealthCode::kLimitTooLow:
     case HealthCode::kOptionsDiffer:
       return correct_memory_options();
+    case HealthCode::kWritesDelayed:
+      return give_up_lease(reason.text);
     case HealthCode::kDiskFull:
     case HealthCode::kDiskLow:
       // Nothing can be freed on a frozen volume, so the attempt finds that fault too.
@@ -291,6 +293,19 @@ bool Advice::correct_memory_options() {
     }
     fleet_.at(*place).memory_limit.reset();
     fleet_.at(*place).when_full.reset();
+    return restart(*place);
+  }
+  return false;
+}
+
+// The text names the members that writes wait for. A slow simulated network is enough for that.
+bool Advice::give_up_lease(const std::string& text) {
+  if (!mentions(text, "--no-read-lease")) return false;
+  for (Place* place : fleet_.running_servers()) {
+    const std::string name = " " + place->name();
+    const bool is_named = mentions(text, name + ",") || mentions(text, name + " ");
+    if (!is_named || place->core().node().options().no_read_lease) continue;
+    fleet_.at(*place).no_read_lease = true;
     return restart(*place);
   }
   return false;

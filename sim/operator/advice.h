@@ -40,6 +40,7 @@ class Advice {
   bool correct_any_list();
   bool correct_options(Place& place);
   bool correct_memory_options();
+  bool give_up_lease(const std::string& text);
   bool restart(Place& place);
   bool enlarge_disks();
   bool repair_disks();

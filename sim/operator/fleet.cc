@@ -46,6 +46,7 @@ void Fleet::configure(const Place& place, node::CoreOptions& options) const {
   options.parameters = machine.options.value_or(options_);
   options.memory_bytes_max = machine.memory_limit.value_or(options.memory_bytes_max);
   options.when_full = machine.when_full.value_or(options.when_full);
+  options.no_read_lease |= machine.no_read_lease;
   options.adopt_options = machine.adopts_options;
   options.no_bootstrap = no_bootstrap_ && machine.purpose == Purpose::kServer;
   if (configure_all_) configure_all_(options);

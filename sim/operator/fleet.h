@@ -30,6 +30,7 @@ struct Machine {
   bool adopts_options = false;
   std::optional<size_t> memory_limit = {};  // nullopt: the swarm's
   std::optional<WhenFull> when_full = {};
+  bool no_read_lease = false;
   bool may_recover = false;                   // `ram recover` may have changed its cluster
   bool must_stay_out = false;                 // it is a clone that has met its original
   std::optional<DiskImage> left_volume = {};  // that was not mounted
