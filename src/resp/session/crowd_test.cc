@@ -359,7 +359,7 @@ TEST_F(CrowdOfSubscribers, ThoseThatShareAFewMessagesOutlastThoseWithManyCopies)
   publish("long", 32, 100'000);
   publish("short", 5'000, 500, copiers);
   EXPECT_GT(closed(copiers), 0);
-  EXPECT_EQ(closed(sharers), 0);
+  EXPECT_EQ(closed(sharers), 0) << "the sharers are closed";
 }
 
 TEST_F(CrowdOfSubscribers, OneThatIsFarBehindAloneGoesBeforeThoseWithCopies) {
