@@ -4,6 +4,7 @@
 #include <set>
 
 #include "node/peer/member_description.h"
+#include "sim/receivers.h"
 
 namespace ram::sim {
 
@@ -407,6 +408,9 @@ void Faults::crash_some() {
 
 bool Faults::crash_source(Place& place) {
   if (stopped_ || held_ || !may_crash(place, /*strict=*/false)) return false;
+  for (const auto& other : places_) {
+    if (other.get() != &place && needs_leader_to_send(*other, places_)) return false;
+  }
   ++counters_.crashes;
   if (&place == leader()) ++counters_.leader_crashes;
   crash(place);
