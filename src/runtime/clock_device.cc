@@ -18,6 +18,7 @@
 #include <ctime>
 #include <string_view>
 #include <system_error>
+#include <type_traits>
 #include <utility>
 
 #include "base/own_descriptors.h"
@@ -54,8 +55,9 @@ std::string system_text(const std::string& path) {
 std::string ptp_clock_name(int file) {
   struct stat status {};
   if (fstat(file, &status) != 0) return {};
-  return system_text("/sys/dev/char/" + std::to_string(major(status.st_rdev)) + ":" +
-                     std::to_string(minor(status.st_rdev)) + "/clock_name");
+  const auto device = static_cast<std::make_unsigned_t<dev_t>>(status.st_rdev);  // signed on macOS
+  return system_text("/sys/dev/char/" + std::to_string(major(device)) + ":" +
+                     std::to_string(minor(device)) + "/clock_name");
 }
 
 // Only these drivers ask the host at each reading. Hyper-V's adds the guest's own stopped counter
