@@ -23,7 +23,8 @@ run_in_debian13() {
   cp --dereference /etc/resolv.conf /etc/hosts "$root/etc/"
   mkdir -p "$root/ram" "$work/build"
 
-  # Inside, /ram is this tree, read-only, with a build folder of its own.
+  # Inside, /ram is this tree, read-only, with a build folder of its own. apt refuses to work until
+  # dpkg has finished what an interrupted run has left.
   # shellcheck disable=SC2016
   unshare --mount --pid --fork --kill-child bash -euc '
     root=$1 build=$2 jobs=$3 script=$4
@@ -33,6 +34,6 @@ run_in_debian13() {
     mount --rbind /sys "$root/sys"
     mount -t proc proc "$root/proc"
     chroot "$root" env -i HOME=/root PATH=/usr/sbin:/usr/bin CMAKE_BUILD_PARALLEL_LEVEL="$jobs" \
-      bash -euc "cd /ram; $script"
+      bash -euc "dpkg --configure --pending; cd /ram; $script"
   ' debian13 "$root" "$work/build" "$jobs" "$1"
 }
