@@ -303,6 +303,43 @@ TEST(Obstacles, AnElectionThatWaitsForASnapshotSaysSo) {
   }
 }
 
+// The data directory records the applied index only with the next entry, so a leader that restarts
+// is behind the snapshot that it has offered. No leader can be elected to tell it that.
+TEST(Obstacles, ALeaderThatRestartsSendsTheSnapshotThatTheElectionWaitsFor) {
+  Swarm swarm = roomy(Script::durable());
+  for (node::CoreLimits& limits : swarm.limits) limits.log_entries = 10;
+  Cluster c(swarm);
+  Place& leader = c.leader();
+  Place& receiver = c.follower();
+  Place& third = c.follower(1);
+  c.isolate(receiver);
+  c.fill(60);
+  c.pass(2s);
+  // These entries commit together, after the last one is on the leader's disk.
+  c.isolate(third);
+  for (int i = 0; i < 12; ++i) {
+    c.write(leader, "late", std::string(kValueBytes, 'v'));
+    c.pass(5ms);
+  }
+  c.rejoin(third);
+  ASSERT_TRUE(c.pass_until(
+      [&] { return leader.core().node().applied() == leader.core().replica()->last(); }));
+  third.crash();
+  c.lose([](size_t, size_t, const node::Frame& frame) {
+    return std::holds_alternative<node::StatePiece>(frame.message);
+  });
+  c.rejoin(receiver);
+  ASSERT_TRUE(c.pass_until([&] { return receives(receiver); }));
+  leader.crash();
+  c.lose(nullptr);
+  leader.start();
+  ASSERT_TRUE(c.pass_until([&] { return leader.core().replica() != nullptr; }));
+  ASSERT_LT(leader.core().node().applied(), receiver.core().replica()->log().offset());
+  ASSERT_TRUE(c.soon([&] { return !receives(receiver); })) << "the source withholds the snapshot";
+  EXPECT_TRUE(c.soon([&] { return receiver.status().state == NodeState::kOk; }));
+  EXPECT_TRUE(c.written(receiver, "key0", "new"));
+}
+
 TEST(Obstacles, NobodyIsToldToWaitForASnapshotWithoutAMajority) {
   Cluster c(tight(Script::swarm(5)));
   const std::vector<Place*> receivers = {&c.follower(0), &c.follower(1), &c.follower(2)};

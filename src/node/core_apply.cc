@@ -19,6 +19,13 @@ namespace {
 // Entries of this size can hold enough edits to take longer than a heartbeat.
 constexpr size_t kLongApplyBytes = size_t{128} << 10;
 
+// The last entry that is known to equal the leader's (docs/internals/read-leases.md R6.4). A log
+// that ends in the current term is a part of that leader's, even after a restart.
+LogIndex last_known_to_match(const consensus::Replica& replica) {
+  if (replica.term_at(replica.last()) == replica.term()) return replica.last();
+  return std::max(replica.commit(), replica.verified());
+}
+
 }  // namespace
 
 // Clients that use this node without sending requests. The server marks the node for subscribers,
@@ -106,8 +113,8 @@ void NodeCore::send_before_applying(Instant now) {
 void NodeCore::apply_visible() {
   if (node_.replica().installing() || must_fork_) return;
   LogIndex visible = node_.stable();
-  if (!node_.leads())
-    visible = std::min(visible, std::max(node_.replica().commit(), node_.replica().verified()));
+  if (!node_.leads() && node_.applied() < visible)
+    visible = std::min(visible, last_known_to_match(node_.replica()));
   // The time is measured for the snapshot schedule: a restart would take as long to replay these
   // entries.
   const bool is_timed = persistence_ && node_.applied() < visible;
