@@ -304,27 +304,42 @@ TEST(Obstacles, AnElectionThatWaitsForASnapshotSaysSo) {
 }
 
 // The data directory records the applied index only with the next entry, so a leader that restarts
-// is behind the snapshot that it has offered. No leader can be elected to tell it that.
-TEST(Obstacles, ALeaderThatRestartsSendsTheSnapshotThatTheElectionWaitsFor) {
-  Swarm swarm = roomy(Script::durable());
-  for (node::CoreLimits& limits : swarm.limits) limits.log_entries = 10;
+// can be behind the snapshot that it has offered. No leader can be elected to tell it that.
+void restart_the_only_source(bool changes_members) {
+  constexpr size_t kLogEntries = 10;
+  Swarm swarm = roomy(Script::durable(3, 1));
+  for (node::CoreLimits& limits : swarm.limits) limits.log_entries = kLogEntries;
   Cluster c(swarm);
   Place& leader = c.leader();
   Place& receiver = c.follower();
   Place& third = c.follower(1);
+  Place& standby = c.at(3);
+  const auto applied = [&] { return leader.core().node().applied(); };
   c.isolate(receiver);
   c.fill(60);
-  c.pass(2s);
-  // These entries commit together, after the last one is on the leader's disk.
-  c.isolate(third);
-  for (int i = 0; i < 12; ++i) {
-    c.write(leader, "late", std::string(kValueBytes, 'v'));
+  c.pass(1s);
+  if (changes_members) {
+    standby.crash();
+    standby.start();  // the leader registers that in a change
+    const auto is_changing = [&] { return leader.core().replica()->changing(); };
+    c.lose([=](size_t, size_t, const node::Frame& frame) {
+      return is_changing() && has_entries(frame);
+    });
+    ASSERT_TRUE(c.pass_until(is_changing));
+  }
+  // That change and these entries commit together, after the last one is on the leader's disk.
+  c.cut(leader, third);
+  const LogIndex before = applied();
+  for (size_t i = 0; i <= kLogEntries; ++i) {
+    c.write(leader, "late", "v");
     c.pass(5ms);
   }
-  c.rejoin(third);
-  ASSERT_TRUE(c.pass_until(
-      [&] { return leader.core().node().applied() == leader.core().replica()->last(); }));
+  c.lose(nullptr);
+  c.mend(leader, third);
+  ASSERT_TRUE(c.pass_until([&] { return applied() == leader.core().replica()->last(); }));
   third.crash();
+  standby.crash();
+
   c.lose([](size_t, size_t, const node::Frame& frame) {
     return std::holds_alternative<node::StatePiece>(frame.message);
   });
@@ -334,10 +349,23 @@ TEST(Obstacles, ALeaderThatRestartsSendsTheSnapshotThatTheElectionWaitsFor) {
   c.lose(nullptr);
   leader.start();
   ASSERT_TRUE(c.pass_until([&] { return leader.core().replica() != nullptr; }));
-  ASSERT_LT(leader.core().node().applied(), receiver.core().replica()->log().offset());
+  ASSERT_LE(applied(), before);
+  const LogIndex offered = receiver.core().replica()->log().offset();
+  ASSERT_GT(offered, before);
+  const auto members = leader.core().replica()->members_at(offered);
+  EXPECT_EQ(members && members->since > before, changes_members) << "the members are outdated";
+
   ASSERT_TRUE(c.soon([&] { return !receives(receiver); })) << "the source withholds the snapshot";
   EXPECT_TRUE(c.soon([&] { return receiver.status().state == NodeState::kOk; }));
   EXPECT_TRUE(c.written(receiver, "key0", "new"));
+}
+
+TEST(Obstacles, ALeaderThatRestartsSendsTheSnapshotThatTheElectionWaitsFor) {
+  restart_the_only_source(/*changes_members=*/false);
+}
+
+TEST(Obstacles, ASnapshotIsSentWithAMembershipChangeThatRaftHasYetToCommit) {
+  restart_the_only_source(/*changes_members=*/true);
 }
 
 TEST(Obstacles, NobodyIsToldToWaitForASnapshotWithoutAMajority) {

@@ -1,6 +1,7 @@
 #include "consensus/replica.h"
 
 #include <algorithm>
+#include <iterator>
 #include <span>
 #include <utility>
 
@@ -304,6 +305,16 @@ LogIndex Replica::verified() const {
   return is_leader() ? log_.last() : verified_;
 }
 std::optional<Replica::Members> Replica::members_at(LogIndex index) const {
+  const auto members_of_change = [this](LogIndex change) {
+    std::optional<Configuration> configuration =
+        decode_configuration(log_.at(change).payload.view());
+    RAM_CHECK(configuration);
+    return Members{change, std::move(*configuration)};
+  };
+  if (const auto next = std::upper_bound(changes_.begin(), changes_.end(), index);
+      next != changes_.begin()) {
+    return members_of_change(*std::prev(next));
+  }
   if (const LogIndex since = committed_configuration_index(); since <= index) {
     return Members{since, committed()};
   }
@@ -312,11 +323,7 @@ std::optional<Replica::Members> Replica::members_at(LogIndex index) const {
   // snapshot as of that index, so the caller cannot wait for one.
   if (!disk_ || installing_ || index < own_token_.index) return std::nullopt;
   for (; index > own_token_.index; index = index.previous()) {
-    const LogEntry& entry = log_.at(index);
-    if (entry.kind != EntryKind::kChange) continue;
-    std::optional<Configuration> configuration = decode_configuration(entry.payload.view());
-    RAM_CHECK(configuration);
-    return Members{index, std::move(*configuration)};
+    if (log_.at(index).kind == EntryKind::kChange) return members_of_change(index);
   }
   return Members{own_token_.configuration_index, own_token_.configuration};
 }

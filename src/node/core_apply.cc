@@ -20,7 +20,7 @@ namespace {
 constexpr size_t kLongApplyBytes = size_t{128} << 10;
 
 // The last entry that is known to equal the leader's (docs/internals/read-leases.md R6.4). A log
-// that ends in the current term is a part of that leader's, even after a restart.
+// that ends in the current term is a prefix of the log of that term's leader, even after a restart.
 LogIndex last_known_to_match(const consensus::Replica& replica) {
   if (replica.term_at(replica.last()) == replica.term()) return replica.last();
   return std::max(replica.commit(), replica.verified());

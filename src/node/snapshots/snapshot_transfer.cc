@@ -50,31 +50,19 @@ size_t SnapshotTransfer::state_window_bytes() const {
   return kStatePiecesWindow * node_.options().limits.state_piece_bytes;
 }
 
-// Whether all entries after `after`, up to `last`, are in the log, and none changes the membership.
-bool SnapshotTransfer::is_free_of_changes(LogIndex after, LogIndex last) const {
-  const consensus::EntryLog& log = node_.replica().log();
-  for (LogIndex index = after; index < last;) {
-    index = index.next();
-    if (!log.has(index) || log.at(index).kind == consensus::EntryKind::kChange) return false;
-  }
-  return true;
-}
-
 StateSource::Frozen SnapshotTransfer::freeze() const {
   StateSource::Frozen frozen;
   // Applied entries are committed, although Raft may not know that yet, and may not learn it before
-  // this snapshot is sent. A membership change counts only once Raft knows that it is committed.
-  const LogIndex commit = node_.replica().commit();
-  const LogIndex index = is_free_of_changes(commit, node_.applied())
+  // this snapshot is sent. Just after an installation, the data can be ahead of the log.
+  const LogIndex index = node_.replica().term_at(node_.applied()) == node_.applied_term()
                              ? node_.applied()
-                             : std::min(node_.applied(), commit);
+                             : std::min(node_.applied(), node_.replica().commit());
   const Term term = node_.replica().term_at(index);
   const std::optional<consensus::Replica::Members> members = node_.replica().members_at(index);
   if (node_.replica().installing() || !term || !members) return frozen;
   // The receiver is told only one term, and would take the snapshot for older than it is. While
   // there is a leader, Raft's commit index catches up soon.
-  if (index < node_.applied() && node_.replica().term_at(node_.applied()) != term && node_.leader())
-    return frozen;
+  if (index < node_.applied() && node_.leader()) return frozen;
   frozen.origin = {index, term, node_.applied(), members->since, members->configuration};
   frozen.state = node_.machine().freeze(node_.options().limits.state_piece_bytes);
   frozen.bytes = node_.state_bytes();

@@ -107,7 +107,6 @@ class SnapshotTransfer {
 
   StateSource::Rules source_rules() const;
   size_t state_window_bytes() const;
-  bool is_free_of_changes(LogIndex after, LogIndex last) const;
   StateSource::Frozen freeze() const;
   StateSource::Send to_receivers();
   std::string next_source(Instant now);
