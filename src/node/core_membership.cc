@@ -108,7 +108,7 @@ void NodeCore::install_snapshot(Instant now) {
     if (node_.machine().level() >= kLevelTwo) silence_marks_.on_snapshot(node_.incarnation(), now);
     failover_.restart();
   }
-  // All that it has beyond the token is of the same term: SnapshotTransfer::freeze().
+  // Without a leader, entries beyond the token can have later terms: SnapshotTransfer::freeze().
   node_.set_applied(node_.machine().applied(), token.term);
   node_.raise_stable(node_.applied());
   gate_.publish_applied(node_.applied());
