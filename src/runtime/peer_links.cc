@@ -340,7 +340,10 @@ void PeerLinks::on_disconnected(const net::PeerInfo& from) {
   if (from.lane != Lane::kControl) return;
   std::vector<NodeId>& claimants = claimants_.at(from.address);
   std::erase(claimants, from.source);
-  if (claimants.empty()) claimants_.erase(from.address);
+  if (!claimants.empty()) return;
+  claimants_.erase(from.address);
+  const auto found = lane_of(Lane::kControl).find(from.address);
+  if (found != lane_of(Lane::kControl).end()) found->second.past_claimant = from.source;
 }
 
 // A link to the node that had this address before could stay up for ever through another address.
@@ -367,8 +370,11 @@ bool PeerLinks::is_misled(const std::string& address) const {
   if (address == self_.address) return live->peer() != self_.source;
   const auto claims = claimants_.find(address);
   if (claims != claimants_.end()) return std::ranges::count(claims->second, live->peer()) == 0;
-  const NodeId member = links_[static_cast<size_t>(Lane::kControl)].at(address).member;
-  return member && member != live->peer();
+  const Outbound& to = links_[static_cast<size_t>(Lane::kControl)].at(address);
+  if (to.member) return to.member != live->peer();
+  // These signs also fit a restarted node, or an alias of this one, so the lookups must end.
+  if (loop_.now() - to.used > unused_max_) return false;
+  return to.past_claimant ? to.past_claimant != live->peer() : live->peer() == self_.source;
 }
 
 // Asks DNS first, because another connection to the wrong node would displace a right one.

@@ -278,7 +278,8 @@ TEST(PeerLinks, AHandshakeMayTakeAsLongAsTheClustersSettingAllows) {
 // port, so a node's connection shows where it listens, as a pod's does.
 class NamedNodes {
  public:
-  explicit NamedNodes(size_t count) : nodes_(count) {
+  explicit NamedNodes(size_t count, Duration unused_max = PeerLinks::kUnusedMax)
+      : unused_max_(unused_max), nodes_(count) {
     for (size_t i = 0; i < count; ++i) start(i);
   }
 
@@ -289,21 +290,43 @@ class NamedNodes {
     nodes_[i] = std::make_unique<Process>(*this, NodeId(++last_id_));
     const Status status = links(i).listen(*net::Address::parse(listen));
     ASSERT_TRUE(status.ok()) << status.message();
-    links(i).set_lookup([dns = dns_](const net::Address& name) {
+    links(i).set_lookup([dns = dns_, i](const net::Address& name) {
       const std::lock_guard lock(dns->mutex);
-      return Result<std::vector<net::Endpoint>>(dns->answers.at(name.host));
+      ++dns->lookups;
+      return Result<std::vector<net::Endpoint>>(dns->answers.at({i, name.host}));
     });
     links(i).become(id(i), address(i), host(i));
   }
   // The name of node `i` leads to node `owners[i]`.
   void publish(const std::vector<size_t>& owners) {
-    const std::lock_guard lock(dns_->mutex);
-    for (size_t i = 0; i < owners.size(); ++i) {
-      dns_->answers[host(i)] = net::Endpoint::literal({"127.0.0.1", port(owners[i])});
+    for (size_t asker = 0; asker < nodes_.size(); ++asker) {
+      for (size_t i = 0; i < owners.size(); ++i) publish_for(asker, i, owners[i]);
     }
+  }
+  // As a cache does, or a pod's /etc/hosts: for `asker`, the name of node `i` leads to `owner`.
+  void publish_for(size_t asker, size_t i, size_t owner) {
+    const std::lock_guard lock(dns_->mutex);
+    dns_->answers[{asker, host(i)}] = net::Endpoint::literal({"127.0.0.1", port(owner)});
+  }
+  size_t lookups() {
+    const std::lock_guard lock(dns_->mutex);
+    return dns_->lookups;
   }
   void send(size_t from, size_t to, Lane lane) {
     links(from).send(address(to), lane, {SharedBytes(label(from, to, lane))});
+  }
+  // Each node sends to all names, as to a join list.
+  void send_to_all_for(Duration time) {
+    const Instant end = loop.now() + time;
+    while (loop.now() < end) {
+      for (size_t from = 0; from < nodes_.size(); ++from) {
+        for (size_t to = 0; to < nodes_.size(); ++to) {
+          for (const Lane lane : kLanes) send(from, to, lane);
+        }
+      }
+      (void)net::run_until(
+          loop, [] { return false; }, 20ms);
+    }
   }
   // Sends on all lanes, and calls `beat`, until the frames have arrived where they should for
   // `rounds` rounds in a row.
@@ -356,13 +379,15 @@ class NamedNodes {
                      [&all, its_id](const Peer&, const SharedBytes& frame) {
                        all.reached_[std::string(frame.view())] = its_id;
                      },
-                 .on_link_up = [](const std::string&) {}}) {}
+                 .on_link_up = [](const std::string&) {}},
+                all.unused_max_) {}
     NodeId id;
     PeerLinks links;
   };
   struct Dns {
     std::mutex mutex;
-    std::map<std::string, std::vector<net::Endpoint>> answers;
+    std::map<std::pair<size_t, std::string>, std::vector<net::Endpoint>> answers;  // by asker
+    size_t lookups = 0;
   };
 
   static std::string host(size_t i) { return "n" + std::to_string(i) + ".test"; }
@@ -374,6 +399,7 @@ class NamedNodes {
 
   // shared_ptr: a lookup can outlive the test.
   const std::shared_ptr<Dns> dns_ = std::make_shared<Dns>();
+  const Duration unused_max_;
   std::vector<std::unique_ptr<Process>> nodes_;
   std::map<std::string, NodeId> reached_;  // by label
   uint64_t last_id_ = 0;
@@ -430,22 +456,58 @@ TEST(PeerLinks, AllLanesLeadToTheMemberHoweverDnsPermutesTheAddresses) {
 TEST(PeerLinks, NodesThatSwapAddressesKeepTheirLinksUntilDnsIsCorrect) {
   NamedNodes all(2);
   all.publish({1, 0});
-  const auto send_for = [&](Duration time) {
-    const Instant end = all.loop.now() + time;
-    while (all.loop.now() < end) {
-      for (size_t from = 0; from < 2; ++from) {
-        for (size_t to = 0; to < 2; ++to) {
-          for (const Lane lane : kLanes) all.send(from, to, lane);
-        }
-      }
-      (void)net::run_until(
-          all.loop, [] { return false; }, 20ms);
-    }
-  };
-  send_for(1200ms);
+  all.send_to_all_for(1200ms);
   // Two nodes dial two names on three lanes, and once more for the claim.
   EXPECT_LE(all.log.count("): up"), kLaneCount * 3 * 2 * 2) << all.log.all();
   all.publish({0, 1});
+  EXPECT_TRUE(all.settles([] {})) << all.missing();
+}
+
+// Each node knows its own name, so the two never meet, and neither claims an address.
+TEST(PeerLinks, ANameThatLeadsBackHereIsDialledAgainWhenDnsIsCorrect) {
+  NamedNodes all(2);
+  for (size_t asker = 0; asker < 2; ++asker) {
+    for (size_t name = 0; name < 2; ++name) all.publish_for(asker, name, asker);
+  }
+  ASSERT_TRUE(net::run_until(all.loop, [&] {
+    all.for_pairs([&](size_t from, size_t to) { all.send(from, to, Lane::kControl); });
+    return all.lookups() >= 2;
+  }));
+  all.publish({0, 1});
+  EXPECT_TRUE(all.settles([] {})) << all.missing();
+}
+
+TEST(PeerLinks, AnAliasOfThisNodeIsLookedUpOnlyWhileItIsUsed) {
+  NamedNodes all(2, /*unused_max=*/700ms);
+  all.publish({0, 0});
+  ASSERT_TRUE(net::run_until(all.loop, [&] {
+    all.send(0, 1, Lane::kControl);
+    return all.lookups() >= 2;
+  }));
+  // Links are reviewed twice a second.
+  const auto has_more_lookups = [&] {
+    const size_t before = all.lookups();
+    return net::run_until(
+        all.loop, [&] { return all.lookups() > before; }, 1200ms);
+  };
+  for (int more = 0; has_more_lookups(); ++more) ASSERT_LT(more, 3);
+}
+
+// The names of nodes 0 and 1 lead to nodes 2 and 3, and the other way round. Once names 2 and 3 are
+// correct, nobody reaches nodes 0 and 1, so no connection shows them that they are misled.
+TEST(PeerLinks, AClaimToAnAddressOutlastsItsConnection) {
+  NamedNodes all(4);
+  all.publish({2, 3, 0, 1});
+  all.send_to_all_for(700ms);
+  for (size_t asker = 0; asker < 4; ++asker) {
+    for (size_t name = 2; name < 4; ++name) all.publish_for(asker, name, name);
+  }
+  ASSERT_TRUE(net::run_until(all.loop, [&] {
+    all.send_to_all_for(20ms);
+    return all.links(0).bytes_received(all.id(1), Lane::kControl) == 0U &&
+           all.links(1).bytes_received(all.id(0), Lane::kControl) == 0U;
+  }));
+  all.publish({0, 1, 2, 3});
   EXPECT_TRUE(all.settles([] {})) << all.missing();
 }
 
