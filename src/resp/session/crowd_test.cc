@@ -139,6 +139,18 @@ TEST_F(Crowd, StalledClientsAreClosedOnlyForOthersAndAreNamed) {
   }
 }
 
+// Each of them just needs a grant. One is the first, and the others fill the pool.
+TEST_F(Crowd, StalledClientsWithSmallGrantsMakeWay) {
+  const std::string unfinished = "MULTI\r\n" + request({"SET", "queued", std::string(35'000, 'q')});
+  for (int i = 0; i < 200 && waiting() == 0; ++i) ask(connect(), unfinished);
+  ASSERT_EQ(waiting(), 1U);
+  TestClient& writer = connect();
+  ask(writer, request({"SET", "other", large_}));
+  wait(10);
+  EXPECT_EQ(writer.replies(), "+OK\r\n") << "small grants hold up the line";
+  EXPECT_EQ(evicted(), 0U);
+}
+
 TEST_F(Crowd, AClientThatIsBeingFinishedCountsAndIsClosed) {
   const std::vector<TestClient*> holders = exhaust();
   for (TestClient* const holder : holders) holder->connection.stop();

@@ -33,7 +33,7 @@ constexpr size_t kPublishedStep = size_t{64} << 10U;
 // sizing rule has a term of its own for more connections than these.
 constexpr size_t kUnaskedBytes = size_t{96} << 10U;
 constexpr size_t kConnectionsInRoom = 200;
-// A client that holds less is never closed for need.
+// A client that holds less is never closed for need, unless it stalls with a grant.
 constexpr size_t kTakenBytesMin = size_t{128} << 10U;
 
 size_t minus(size_t from, size_t bytes) {
@@ -277,7 +277,9 @@ void FrontMemory::take_back(Instant now, ClientMemory::Need need) {
     if (here::gets_messages(*connection)) copied += holding.lent_bytes;
     const size_t bytes = holding.lent_bytes + holding.shared_bytes +
                          (budget_.is_overdrawn ? holding.socket_bytes : 0);
-    if (holding.is_lent && bytes >= here::kTakenBytesMin) {
+    // However small its grant is, it may be the first, for which the whole line waits.
+    const bool blocks_others = holding.is_stalled && holding.has_grant;
+    if (blocks_others || (holding.is_lent && bytes >= here::kTakenBytesMin)) {
       holders.push_back({holding, bytes, connection});
     }
   }
