@@ -100,11 +100,8 @@ class Election(Exception):
 
 
 def room_for(crowd, setting):
-    """A large heap gets its part of the sizing rule only beside the old versions of a snapshot."""
-    room = ROOM + crowd.further_room(setting.has_tls)
-    if setting.is_full and (setting.has_disk or setting.role == "sender of a snapshot"):
-        room += crowd.room_for_heaps()
-    return room
+    """The sizing rule. On an empty node, a large heap must fit into the memory for the data."""
+    return ROOM + crowd.further_room(setting.has_tls) + crowd.room_for_heaps() * setting.is_full
 
 
 def play(crowd, setting):
