@@ -72,6 +72,7 @@ Duration PeerLinks::dead_after(Lane lane) const {
 
 void PeerLinks::become(NodeId self, const std::string& address, const std::string& name) {
   for (ByAddress& links : links_) links.clear();
+  knows_members_ = false;
   self_ = {.source = self, .address = address, .name = name};
   inbound_.set_self(self);
   clone_check_.become(self_);
@@ -202,6 +203,7 @@ bool PeerLinks::is_running(const std::string& address) const {
 }
 
 void PeerLinks::locate(const std::string& address, NodeId incarnation) {
+  if (incarnation) knows_members_ = true;
   const auto found = lane_of(Lane::kControl).find(address);
   if (found == lane_of(Lane::kControl).end()) return;
   Outbound& to = found->second;
@@ -310,6 +312,7 @@ void PeerLinks::on_up(const std::string& address, Lane lane, NodeId peer) {
   for (auto& [other, to] : lane_of(lane)) {
     if (other == address) {
       to.peer = peer;
+      to.reached = to.link->last_endpoint();
       to.used = loop_.now();  // it may carry other addresses' traffic from here on
     } else if (to.peer == peer) {
       to.carrier = address;
@@ -340,10 +343,7 @@ void PeerLinks::on_disconnected(const net::PeerInfo& from) {
   if (from.lane != Lane::kControl) return;
   std::vector<NodeId>& claimants = claimants_.at(from.address);
   std::erase(claimants, from.source);
-  if (!claimants.empty()) return;
-  claimants_.erase(from.address);
-  const auto found = lane_of(Lane::kControl).find(from.address);
-  if (found != lane_of(Lane::kControl).end()) found->second.past_claimant = from.source;
+  if (claimants.empty()) claimants_.erase(from.address);
 }
 
 // A link to the node that had this address before could stay up for ever through another address.
@@ -364,7 +364,7 @@ void PeerLinks::lives_at(NodeId peer, const std::string& address) {
   }
 }
 
-bool PeerLinks::is_misled(const std::string& address) const {
+bool PeerLinks::may_be_misled(const std::string& address) const {
   const net::Link* const live = live_control_link(address);
   if (live == nullptr) return false;
   if (address == self_.address) return live->peer() != self_.source;
@@ -372,9 +372,8 @@ bool PeerLinks::is_misled(const std::string& address) const {
   if (claims != claimants_.end()) return std::ranges::count(claims->second, live->peer()) == 0;
   const Outbound& to = links_[static_cast<size_t>(Lane::kControl)].at(address);
   if (to.member) return to.member != live->peer();
-  // These signs also fit a restarted node, or an alias of this one, so the lookups must end.
-  if (loop_.now() - to.used > unused_max_) return false;
-  return to.past_claimant ? to.past_claimant != live->peer() : live->peer() == self_.source;
+  // An alias is never claimed, so its lookups must end in another way.
+  return !knows_members_ && loop_.now() - to.used <= unused_max_;
 }
 
 // Asks DNS first, because another connection to the wrong node would displace a right one.
@@ -382,8 +381,8 @@ void PeerLinks::look_up_again(const std::string& address, Outbound& to) {
   if (to.resolver == nullptr) to.resolver = std::make_unique<net::Resolver>(loop_, lookup_);
   if (to.resolver->asking()) return;
   const auto on_answer = [this, address, &to](const Result<std::vector<net::Endpoint>>& answer) {
-    if (!answer.ok() || !is_misled(address)) return;
-    if (std::ranges::count(*answer, live_control_link(address)->last_endpoint()) > 0) return;
+    if (!answer.ok() || !may_be_misled(address)) return;
+    if (std::ranges::count(*answer, to.reached) > 0) return;
     dial_again(address, Lane::kControl, to);
   };
   to.resolver->ask(*net::Address::parse(address), on_answer);
@@ -424,7 +423,7 @@ void PeerLinks::sweep() {
     close_unused(loop_.now(), /*though_up=*/false);
     for (auto& [address, to] : lane_of(Lane::kControl)) {
       if (to.link != nullptr) to.link->relax_if_idle();
-      if (is_misled(address) && port_of_name(address)) look_up_again(address, to);
+      if (may_be_misled(address) && port_of_name(address)) look_up_again(address, to);
       follow_control(address);
     }
     sweep();

@@ -5,7 +5,8 @@
 // belong to one peer, such as a name and an IP address, the one that answered last keeps the link,
 // and carries the traffic of the others. An address is dialled again when a different peer connects
 // to this node and claims that address, and then whenever DNS has a new answer, until it leads
-// there. A name that leads back to this node follows DNS too, since no claim may ever arrive.
+// there. Until this node knows members, an unclaimed name follows DNS too, because two nodes with
+// stale names may never meet.
 //
 // Members that are connected need no DNS. The control link to a member's name may dial the IP
 // address from which that member has connected. While a control link is up, the other lanes dial
@@ -123,7 +124,7 @@ class PeerLinks final : public Network {
     NodeId claimant = {};  // the last node for whose claim to this address it was dialled again
     NodeId member = {};    // the process that locate() last expected here
     NodeId resuming = {};  // the only claimant, when locate() was last called without an id
-    NodeId past_claimant = {};  // the last claimant whose control link to this node has ended
+    net::Endpoint reached = {};  // where `peer` answered; its carrier may lead there another way
     std::unique_ptr<net::Resolver> resolver = nullptr;  // made when it leads to a wrong node
   };
   using ByAddress = std::map<std::string, Outbound>;
@@ -152,9 +153,9 @@ class PeerLinks final : public Network {
   void on_connected(const net::PeerInfo& from);
   void on_disconnected(const net::PeerInfo& from);
   void lives_at(NodeId peer, const std::string& address);
-  // Whether `address` leads to another node than those that claim it, or else than its member, or
-  // else than its past claimant. With none of these: whether it leads back to this node.
-  bool is_misled(const std::string& address) const;
+  // Whether `address` leads to another node than those that claim it, or else than its member. With
+  // neither, any address in use may, until this node knows members.
+  bool may_be_misled(const std::string& address) const;
   void look_up_again(const std::string& address, Outbound& to);
   void on_control_down(const std::string& address, std::string_view reason);
   void close_unused(Instant now, bool though_up);
@@ -170,6 +171,7 @@ class PeerLinks final : public Network {
   const std::unique_ptr<net::PeerSecurity> security_;
   net::Hello self_;
   net::Lookup lookup_;
+  bool knows_members_ = false;  // locate() has named one since become()
   // The nodes that have a control link to this one, by the address that they claim. Oldest first.
   std::map<std::string, std::vector<NodeId>> claimants_;
   CloneCheck clone_check_{loop_, random_, [this] { events_.on_link_up(self_.address); }};

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <atomic>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -278,8 +279,7 @@ TEST(PeerLinks, AHandshakeMayTakeAsLongAsTheClustersSettingAllows) {
 // port, so a node's connection shows where it listens, as a pod's does.
 class NamedNodes {
  public:
-  explicit NamedNodes(size_t count, Duration unused_max = PeerLinks::kUnusedMax)
-      : unused_max_(unused_max), nodes_(count) {
+  explicit NamedNodes(size_t count) : nodes_(count) {
     for (size_t i = 0; i < count; ++i) start(i);
   }
 
@@ -314,19 +314,6 @@ class NamedNodes {
   }
   void send(size_t from, size_t to, Lane lane) {
     links(from).send(address(to), lane, {SharedBytes(label(from, to, lane))});
-  }
-  // Each node sends to all names, as to a join list.
-  void send_to_all_for(Duration time) {
-    const Instant end = loop.now() + time;
-    while (loop.now() < end) {
-      for (size_t from = 0; from < nodes_.size(); ++from) {
-        for (size_t to = 0; to < nodes_.size(); ++to) {
-          for (const Lane lane : kLanes) send(from, to, lane);
-        }
-      }
-      (void)net::run_until(
-          loop, [] { return false; }, 20ms);
-    }
   }
   // Sends on all lanes, and calls `beat`, until the frames have arrived where they should for
   // `rounds` rounds in a row.
@@ -379,8 +366,7 @@ class NamedNodes {
                      [&all, its_id](const Peer&, const SharedBytes& frame) {
                        all.reached_[std::string(frame.view())] = its_id;
                      },
-                 .on_link_up = [](const std::string&) {}},
-                all.unused_max_) {}
+                 .on_link_up = [](const std::string&) {}}) {}
     NodeId id;
     PeerLinks links;
   };
@@ -399,7 +385,6 @@ class NamedNodes {
 
   // shared_ptr: a lookup can outlive the test.
   const std::shared_ptr<Dns> dns_ = std::make_shared<Dns>();
-  const Duration unused_max_;
   std::vector<std::unique_ptr<Process>> nodes_;
   std::map<std::string, NodeId> reached_;  // by label
   uint64_t last_id_ = 0;
@@ -456,59 +441,76 @@ TEST(PeerLinks, AllLanesLeadToTheMemberHoweverDnsPermutesTheAddresses) {
 TEST(PeerLinks, NodesThatSwapAddressesKeepTheirLinksUntilDnsIsCorrect) {
   NamedNodes all(2);
   all.publish({1, 0});
-  all.send_to_all_for(1200ms);
+  const auto send_for = [&](Duration time) {
+    const Instant end = all.loop.now() + time;
+    while (all.loop.now() < end) {
+      for (size_t from = 0; from < 2; ++from) {
+        for (size_t to = 0; to < 2; ++to) {
+          for (const Lane lane : kLanes) all.send(from, to, lane);
+        }
+      }
+      (void)net::run_until(
+          all.loop, [] { return false; }, 20ms);
+    }
+  };
+  send_for(1200ms);
   // Two nodes dial two names on three lanes, and once more for the claim.
   EXPECT_LE(all.log.count("): up"), kLaneCount * 3 * 2 * 2) << all.log.all();
   all.publish({0, 1});
   EXPECT_TRUE(all.settles([] {})) << all.missing();
 }
 
-// Each node knows its own name, so the two never meet, and neither claims an address.
-TEST(PeerLinks, ANameThatLeadsBackHereIsDialledAgainWhenDnsIsCorrect) {
-  NamedNodes all(2);
-  for (size_t asker = 0; asker < 2; ++asker) {
-    for (size_t name = 0; name < 2; ++name) all.publish_for(asker, name, asker);
+// Each node has its own stale answers, so some pairs never meet, and no claim corrects them.
+TEST(PeerLinks, NodesWithoutMembersMeetOnceDnsIsCorrect) {
+  constexpr size_t kNodes = 4;
+  for (uint64_t seed = 0; seed <= 4; ++seed) {
+    Random random(seed);
+    NamedNodes all(kNodes);
+    for (size_t asker = 0; asker < kNodes; ++asker) {
+      for (size_t name = 0; name < kNodes; ++name) {
+        all.publish_for(asker, name, seed == 0 ? asker : random.below(kNodes));
+      }
+    }
+    ASSERT_TRUE(net::run_until(all.loop, [&] {
+      all.for_pairs([&](size_t from, size_t to) { all.send(from, to, Lane::kControl); });
+      return all.lookups() >= kNodes * (kNodes - 1);
+    }));
+    all.publish({0, 1, 2, 3});
+    ASSERT_TRUE(all.settles([] {})) << "seed " << seed << ":\n" << all.missing();
   }
-  ASSERT_TRUE(net::run_until(all.loop, [&] {
-    all.for_pairs([&](size_t from, size_t to) { all.send(from, to, Lane::kControl); });
-    return all.lookups() >= 2;
-  }));
-  all.publish({0, 1});
-  EXPECT_TRUE(all.settles([] {})) << all.missing();
 }
 
-TEST(PeerLinks, AnAliasOfThisNodeIsLookedUpOnlyWhileItIsUsed) {
-  NamedNodes all(2, /*unused_max=*/700ms);
-  all.publish({0, 0});
-  ASSERT_TRUE(net::run_until(all.loop, [&] {
-    all.send(0, 1, Lane::kControl);
-    return all.lookups() >= 2;
-  }));
-  // Links are reviewed twice a second.
-  const auto has_more_lookups = [&] {
-    const size_t before = all.lookups();
-    return net::run_until(
-        all.loop, [&] { return all.lookups() > before; }, 1200ms);
-  };
-  for (int more = 0; has_more_lookups(); ++more) ASSERT_LT(more, 3);
-}
+// Two aliases lead to different IP addresses of one node, so they share one link.
+TEST(PeerLinks, AliasesAreNotDialledAgainAndTheirLookupsEnd) {
+  for (const bool gets_members : {false, true}) {
+    net::Loop loop;
+    End alice(loop, kAlice, "0.0.0.0:0", gets_members ? PeerLinks::kUnusedMax : 700ms);
+    const auto lookups = std::make_shared<std::atomic<size_t>>(0);  // a lookup can outlive the test
+    alice.links.set_lookup([lookups](const net::Address& name) {
+      ++*lookups;
+      const char* const ip = name.host == "one.test" ? "127.0.0.1" : "127.0.0.2";
+      return Result<std::vector<net::Endpoint>>(net::Endpoint::literal({ip, name.port}));
+    });
+    const auto use_until = [&](size_t count) {
+      return net::run_until(loop, [&] {
+        for (const char* const alias : {"one.test", "two.test"}) send(alice, alice.at(alias));
+        return *lookups >= count;
+      });
+    };
+    ASSERT_TRUE(use_until(6));
+    const size_t ups = alice.ups.size();
+    ASSERT_TRUE(use_until(*lookups + 4));
+    EXPECT_EQ(alice.ups.size(), ups);
 
-// The names of nodes 0 and 1 lead to nodes 2 and 3, and the other way round. Once names 2 and 3 are
-// correct, nobody reaches nodes 0 and 1, so no connection shows them that they are misled.
-TEST(PeerLinks, AClaimToAnAddressOutlastsItsConnection) {
-  NamedNodes all(4);
-  all.publish({2, 3, 0, 1});
-  all.send_to_all_for(700ms);
-  for (size_t asker = 0; asker < 4; ++asker) {
-    for (size_t name = 2; name < 4; ++name) all.publish_for(asker, name, name);
+    if (gets_members) alice.links.locate("127.0.0.1:1", kBob);
+    // Links are reviewed twice a second.
+    const auto has_more_lookups = [&] {
+      const size_t before = *lookups;
+      return net::run_until(
+          loop, [&] { return *lookups > before; }, 1200ms);
+    };
+    for (int more = 0; has_more_lookups(); ++more) ASSERT_LT(more, 6);
   }
-  ASSERT_TRUE(net::run_until(all.loop, [&] {
-    all.send_to_all_for(20ms);
-    return all.links(0).bytes_received(all.id(1), Lane::kControl) == 0U &&
-           all.links(1).bytes_received(all.id(0), Lane::kControl) == 0U;
-  }));
-  all.publish({0, 1, 2, 3});
-  EXPECT_TRUE(all.settles([] {})) << all.missing();
 }
 
 TEST(PeerLinks, AMemberThatHasNotConnectedIsReachedWhenDnsCatchesUp) {
