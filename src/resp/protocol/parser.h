@@ -93,6 +93,8 @@ class Parser {
   // error(). Returns false, and does nothing, unless it is within the words of a multibulk request.
   bool abandon(std::string_view input);
 
+  // After kIncomplete: whether the request is an inline command.
+  bool is_inline() const { return state_ == State::kInline; }
   // After kIncomplete: whether the request is being skipped.
   bool is_skipping() const { return state_ == State::kSkipSize || state_ == State::kSkipBulk; }
   // Returns how many bytes it has skipped. The next input begins behind them.

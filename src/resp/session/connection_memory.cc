@@ -29,6 +29,9 @@ constexpr CloseCause kBorrower{"whose long pipelines held memory that this node 
 constexpr CloseCause kStalledSender{"that sent nothing for 2 s while their memory was needed",
                                     kMoreMemory,
                                     "discarded the unfinished request or transaction of clients"};
+constexpr CloseCause kStalledInline{
+    "that paused for 2 s in the middle of an inline command while their memory was needed",
+    kMoreMemory};
 
 }  // namespace connection_memory
 }  // namespace
@@ -228,6 +231,8 @@ bool Connection::give_back_memory(const Holding& holding) {
     evict(here::kBorrower);
   } else if (wire_.unsent_bytes() > 0) {
     evict(holding.is_stalled ? here::kStalledReader : here::kSlowListener);
+  } else if (holding.is_stalled && pipeline_.is_receiving_inline()) {
+    evict(here::kStalledInline);
   } else {
     return false;
   }

@@ -151,6 +151,17 @@ TEST_F(Crowd, StalledClientsWithSmallGrantsMakeWay) {
   EXPECT_EQ(evicted(), 0U);
 }
 
+TEST_F(Crowd, AStalledInlineCommandCannotBeSkippedSoItsClientIsClosed) {
+  const std::string unfinished = "SET inline " + std::string(50'000, 'i');
+  for (int i = 0; i < 200 && waiting() < 40; ++i) ask(connect(), unfinished);
+  ASSERT_EQ(waiting(), 40U);
+  TestClient& writer = connect();
+  ask(writer, request({"SET", "other", large_}));
+  wait(60);
+  EXPECT_EQ(writer.replies(), "+OK\r\n");
+  EXPECT_NE(logged().find("in the middle of an inline command"), std::string::npos);
+}
+
 TEST_F(Crowd, AClientThatIsBeingFinishedCountsAndIsClosed) {
   const std::vector<TestClient*> holders = exhaust();
   for (TestClient* const holder : holders) holder->connection.stop();

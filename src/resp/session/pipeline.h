@@ -120,6 +120,8 @@ class Pipeline {
   void keep_only_received();
   // Frees such a request, which gets an error when the client finishes it. False: there is none.
   bool abandon_request();
+  // The unfinished request is an inline command, which cannot be abandoned.
+  bool is_receiving_inline() const;
   void drop_estimate_if_blocked();
   // For the answer of a job, if only the first `answered` of its scripts have run.
   void defer_scripts(std::shared_ptr<const Transaction> scripts, size_t answered,

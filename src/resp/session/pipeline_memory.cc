@@ -100,6 +100,10 @@ bool Pipeline::is_receiving() const {
   return unparsed_bytes() > kWindowBytesMin && !held_ && !stalled_;
 }
 
+bool Pipeline::is_receiving_inline() const {
+  return queue_.empty() && is_receiving() && parser_.is_inline();
+}
+
 void Pipeline::keep_only_received() {
   if (!held_) admitted_ = std::min(admitted_, unparsed_bytes());
 }
