@@ -83,6 +83,7 @@ class Names(unittest.TestCase):
                                nodes.At("127.0.0.11", "127.0.0.11")).start().wait_ok()
         second = self.nodes.add("n2", *nodes.free_ports(2), [first.peer],
                                 ("--data-dir", self.nodes.directory / "data")).start().wait_ok()
+        nodes.wait_until(lambda: second.status()["disk"] == "ok", "n2 has a state to resume from")
         second.kill()
         second.told("--cluster-secret-file", secret).start()
         nodes.wait_until(lambda: "n1 is running" in second.status().get("waiting_for", ""),
