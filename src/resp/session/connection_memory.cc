@@ -203,13 +203,14 @@ Connection::Holding Connection::review_memory(Instant now) {
   const size_t lent = is_stalled || has_borrowed_ ? count_.buffered + account_->granted()
                       : gets_messages             ? count_.buffered
                                                   : 0;
+  const bool would_stay_open =
+      !has_borrowed_ && pipeline_.has_unfinished_request() && !pipeline_.is_receiving_inline();
   return {.lent_bytes = lent,
           .shared_bytes = shared_bytes(),
           .socket_bytes = socket_.backed_up_bytes(paused_),
           .has_grant = account_->granted() > 0,
           .is_stalled = is_stalled,
-          .has_more_to_lose = (owner_ != nullptr || has_unread_pop_) &&
-                              (has_borrowed_ || !pipeline_.has_unfinished_request()),
+          .has_more_to_lose = (owner_ != nullptr || has_unread_pop_) && !would_stay_open,
           .is_lent = is_stalled || has_borrowed_ || gets_messages};
 }
 

@@ -205,6 +205,21 @@ TEST_F(Crowd, OwnersStayWithinTheShareAndThoseThatWaitAreToldToTryAgain) {
   EXPECT_EQ(evicted(), 0U);
 }
 
+TEST_F(Crowd, OwnersThatStallInAnInlineCommandStayToo) {
+  const std::string unfinished = "SET inline " + std::string(50'000, 'i');
+  for (int i = 0; i < 200 && waiting() < 10; ++i) {
+    TestClient& owner = connect();
+    ask(owner, "RAM.OWN lock me\r\n");
+    ask(owner, unfinished);
+  }
+  ASSERT_EQ(waiting(), 10U);
+  TestClient& writer = connect();
+  ask(writer, request({"SET", "new", large_}));
+  wait(12);
+  EXPECT_EQ(writer.replies(), "-" + std::string(kNoClientMemory) + "\r\n");
+  EXPECT_EQ(evicted(), 0U);
+}
+
 TEST_F(Crowd, AStalledUploadIsDiscardedAndItsConnectionStays) {
   const std::string upload = request({"SET", "upload", std::string(2 * kLarge, 'u')});
   TestClient& sender = connect();
