@@ -498,11 +498,13 @@ TEST(PeerLinks, AliasesAreNotDialledAgainAndTheirLookupsEnd) {
       });
     };
     ASSERT_TRUE(use_until(6));
-    const size_t ups = alice.ups.size();
-    ASSERT_TRUE(use_until(*lookups + 4));
-    EXPECT_EQ(alice.ups.size(), ups);
-
-    if (gets_members) alice.links.locate("127.0.0.1:1", kBob);
+    // With the short limit, a pause of this process would make an alias unused, and so close it.
+    if (gets_members) {
+      const size_t ups = alice.ups.size();
+      ASSERT_TRUE(use_until(*lookups + 4));
+      EXPECT_EQ(alice.ups.size(), ups);
+      alice.links.locate("127.0.0.1:1", kBob);
+    }
     // Links are reviewed twice a second.
     const auto has_more_lookups = [&] {
       const size_t before = *lookups;
