@@ -207,7 +207,10 @@ void PeerLinks::locate(const std::string& address, NodeId incarnation) {
   const auto found = lane_of(Lane::kControl).find(address);
   if (found == lane_of(Lane::kControl).end()) return;
   Outbound& to = found->second;
-  if (incarnation) to.member = incarnation;
+  if (incarnation) {
+    to.member = incarnation;
+    to.located = loop_.dispatched_until();
+  }
   const std::optional<uint16_t> port = port_of_name(address);
   const auto claims = claimants_.find(address);
   std::optional<net::Shortcut> shortcut;
@@ -371,7 +374,8 @@ bool PeerLinks::may_be_misled(const std::string& address) const {
   const auto claims = claimants_.find(address);
   if (claims != claimants_.end()) return std::ranges::count(claims->second, live->peer()) == 0;
   const Outbound& to = links_[static_cast<size_t>(Lane::kControl)].at(address);
-  if (to.member) return to.member != live->peer();
+  // Once a member has been removed, its address is no longer located.
+  if (to.member) return to.member != live->peer() && loop_.now() - to.located <= unused_max_;
   // An alias is never claimed, so its lookups must end in another way.
   return !knows_members_ && loop_.now() - to.used <= unused_max_;
 }

@@ -123,6 +123,7 @@ class PeerLinks final : public Network {
     Instant next_probe = Instant::min();  // on the control lane: when an answer must take it
     NodeId claimant = {};  // the last node for whose claim to this address it was dialled again
     NodeId member = {};    // the process that locate() last expected here
+    Instant located = {};  // when it did
     NodeId resuming = {};  // the only claimant, when locate() was last called without an id
     net::Endpoint reached = {};  // where `peer` answered; its carrier may lead there another way
     std::unique_ptr<net::Resolver> resolver = nullptr;  // made when it leads to a wrong node

@@ -512,7 +512,37 @@ TEST(PeerLinks, AliasesAreNotDialledAgainAndTheirLookupsEnd) {
           loop, [&] { return *lookups > before; }, 1200ms);
     };
     for (int more = 0; has_more_lookups(); ++more) ASSERT_LT(more, 6);
+    if (gets_members) {
+      // With a new id, the node knows no members again.
+      alice.become(kCarol);
+      EXPECT_TRUE(use_until(*lookups + 6));
+    }
   }
+}
+
+// Carol has taken the IP address of Bob, so the link to his name stays up and in use.
+TEST(PeerLinks, TheLookupsForAMemberEndWhenItIsRemoved) {
+  net::Loop loop;
+  End alice(loop, kAlice, "127.0.0.1:0", 700ms), carol(loop, kCarol, "127.0.0.1:0");
+  const auto lookups = std::make_shared<std::atomic<size_t>>(0);  // a lookup can outlive the test
+  alice.links.set_lookup([lookups](const net::Address& name) {
+    ++*lookups;
+    return Result<std::vector<net::Endpoint>>(net::Endpoint::literal({"127.0.0.1", name.port}));
+  });
+  const std::string bobs_name = carol.at("bob.test");
+  const auto has_more_lookups = [&](bool is_member, Duration within) {
+    const size_t before = *lookups;
+    const auto beat = [&] {
+      send(alice, bobs_name);
+      if (is_member) alice.links.locate(bobs_name, kBob);
+      return *lookups > before;
+    };
+    return net::run_until(loop, beat, within);
+  };
+  for (int i = 0; i < 4; ++i) ASSERT_TRUE(has_more_lookups(true, 30s));
+  // Links are reviewed twice a second.
+  for (int more = 0; has_more_lookups(false, 1200ms); ++more) ASSERT_LT(more, 6);
+  EXPECT_TRUE(has_more_lookups(true, 30s));
 }
 
 TEST(PeerLinks, AMemberThatHasNotConnectedIsReachedWhenDnsCatchesUp) {
