@@ -16,6 +16,8 @@
 %% A follower applies a write about half of this after its acknowledgement.
 -define(ROUND_TRIP_MS, 30).
 -define(COUNTERS, [a, b, c]).
+-define(BY_KEY, [get, lookup]).
+-define(BY_TRAVERSAL, [scan, range]).
 
 -record(call, {began, ended, node, kind, seen = #{}, promised = #{}}).
 
@@ -39,16 +41,22 @@ transactions_are_strictly_serializable(_) ->
          || Table <- ?COUNTERS]
     end),
     Reader = fun(Run) -> Run(read, transaction([])) end,
-    %% The next call begins while most nodes have yet to apply the write.
-    Writer = fun(Run) -> Run(write, transaction(?COUNTERS -- [pick(?COUNTERS)])), Reader(Run) end,
+    %% The read begins while most nodes have yet to apply the write. A pause, or one read that waits
+    %% for the write, would hide a stale read of the other kind.
+    Writer = fun(Run) ->
+        Run(write, transaction(?COUNTERS -- [pick(?COUNTERS)])),
+        Run(read, transaction([], pick([?BY_KEY, ?BY_TRAVERSAL, ?BY_KEY ++ ?BY_TRAVERSAL]), [0]))
+    end,
     History = record([Writer, Writer, Reader, Reader, Reader], write),
     check_real_time(History),
     check_serial_order(History).
 
-%% Reads the counters in a random order and in random ways, and then increments those of `Written'.
 transaction(Written) ->
-    Reads = lists:sort([{rand:uniform(), Table, pick([get, lookup, scan, range]), pick([0, 0, 20])}
-                        || Table <- ?COUNTERS]),
+    transaction(Written, ?BY_KEY ++ ?BY_TRAVERSAL, [0, 0, 20]).
+
+%% Reads the counters in a random order and in random ways, and then increments those of `Written'.
+transaction(Written, Ways, Pauses) ->
+    Reads = lists:sort([{rand:uniform(), Table, pick(Ways), pick(Pauses)} || Table <- ?COUNTERS]),
     fun() ->
         ram:transaction(fun() ->
             Seen = maps:from_list([begin timer:sleep(Pause), {Table, read(How, Table)} end
