@@ -7,7 +7,7 @@ tsan         20  thread sanitizer: unit tests that have threads, and protocol te
 many-seeds   65  the simulator: 110 s of seeds in each of its modes
 sanitizers   45  more seeds, and the slow tests, under ASan and TSan
 variants     10  each protocol suite with the disks and I/O threads that CI leaves out
-protocol     40  generated commands, client libraries, job queues, a migration of a million keys
+protocol     90  generated commands, client libraries, job queues, a migration of a million keys
 clusters     65  real clusters under faults
 plain        25  every source and header compiled alone; names in the unity builds of tests
 lint-all     20  clang-tidy over all new files, changed or not
