@@ -113,6 +113,27 @@ TEST(StayWhileNeeded, AVoterStaysWhileTheOthersNeedItAsTheirRelay) {
   }
 }
 
+// The leader also tries a relay to a dead voter, perhaps before it has reported it as unreachable.
+TEST(StayWhileNeeded, ItNeverBlamesTheLinkOfADeadVoter) {
+  for (int seed = 1; seed <= 24; ++seed) {
+    SCOPED_TRACE(testing::Message() << "seed " << seed);
+    Script s(static_cast<uint64_t>(seed), Script::durable());
+    ASSERT_TRUE(found_staying(s));
+    Place& dead = s.other(0, {&s.leader()});
+    Place& stopping = s.other(1, {&s.leader()});
+    s.pass(seed * 9ms);  // to vary the time until the leader's next report
+    dead.crash();
+    stopping.stop();
+    for (const WorldTime end = s.now() + 1s; s.now() < end; s.pass(1ms)) {
+      ASSERT_TRUE(stopping.lives());
+      ASSERT_THAT(stopping.status().waiting_for, Not(HasSubstr("direct link")))
+          << "it blames the link of a dead voter";
+    }
+    EXPECT_THAT(stopping.status().waiting_for, HasSubstr(dead.name() + " to be up"));
+    EXPECT_EQ(s.failure(), "");
+  }
+}
+
 TEST(StayWhileNeeded, ARelayExitsIfTheOthersHaveAQuorumWithoutIt) {
   Script s(1, Script::durable(5));
   ASSERT_TRUE(found_staying(s, 5));

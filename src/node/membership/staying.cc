@@ -112,6 +112,18 @@ bool Staying::can_acknowledge(Instant now, const consensus::Server& voter) const
          has_caught_up(voter.id);
 }
 
+// Whether it answers this node's probes, and can acknowledge the writes that reach it.
+bool Staying::is_up(Instant now, const consensus::Server& voter) const {
+  const Duration missed_heartbeats = node_.timeouts().missed_heartbeats;
+  const Instant heard = node_.peers().last_heard(voter.id).value_or(Instant::min());
+  // The leader may yet refuse a voter that has restarted, as for a directory that was rolled back.
+  const bool is_registered =
+      node_.peers().incarnations().incarnation_of(voter.id) == incarnation_of(voter);
+  // A stop that began together with this node's has been announced by then.
+  return is_registered && heard >= since_ + missed_heartbeats && now - heard < missed_heartbeats &&
+         can_acknowledge(now, voter);
+}
+
 Staying::Voter Staying::state_of(Instant now, const consensus::Server& voter) const {
   const Timeouts& timeouts = node_.timeouts();
   const Obstacle obstacle = obstacle_of_(now, voter);
@@ -119,13 +131,7 @@ Staying::Voter Staying::state_of(Instant now, const consensus::Server& voter) co
   // A voter that only stalls must not be taken for dead, because this node would then exit.
   if (now - std::max(heard, since_) >= timeouts.no_quorum) return Voter::kDown;
   if (heard < since_ && obstacle == Obstacle::kUnreachable) return Voter::kDown;
-  // The leader may yet refuse a voter that has restarted, as for a directory that was rolled back.
-  const bool is_registered =
-      node_.peers().incarnations().incarnation_of(voter.id) == incarnation_of(voter);
-  // A stop that began together with this node's has been announced by then.
-  const bool acknowledges = is_registered && heard >= since_ + timeouts.missed_heartbeats &&
-                            now - heard < timeouts.missed_heartbeats &&
-                            can_acknowledge(now, voter) && !needs_this_relay(node_, now, voter.id);
+  const bool acknowledges = is_up(now, voter) && !needs_this_relay(node_, now, voter.id);
   const auto found = announced_.find(voter.id);
   if (found == announced_.end() || heard > found->second.last + timeouts.silence) {
     return acknowledges ? Voter::kFit : Voter::kUnfit;
@@ -154,8 +160,8 @@ std::string Staying::why_needed(Instant now, const consensus::Configuration& mem
       ++reliable;
     } else if (const auto described = decode_description(server.description)) {
       missing.append(missing.empty() ? "" : ", ").append(described->name);
-      are_all_relayed &= state != Voter::kDown && can_acknowledge(now, server) &&
-                         needs_this_relay(node_, now, server.id);
+      // The leader also tries a relay to a dead voter.
+      are_all_relayed &= is_up(now, server) && needs_this_relay(node_, now, server.id);
     }
   }
   if (!does_any_remain || reliable >= members.majority() || running < members.majority()) return {};

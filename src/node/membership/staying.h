@@ -57,6 +57,7 @@ class Staying {
   bool has_caught_up(NodeId voter) const;
   bool do_full_disks_stop_writes(Instant now) const;
   bool can_acknowledge(Instant now, const consensus::Server& voter) const;
+  bool is_up(Instant now, const consensus::Server& voter) const;
   Voter state_of(Instant now, const consensus::Server& voter) const;
   // Empty: `members` does not need this node.
   std::string why_needed(Instant now, const consensus::Configuration& members) const;
