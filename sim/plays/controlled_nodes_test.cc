@@ -134,6 +134,27 @@ TEST(StayWhileNeeded, ItNeverBlamesTheLinkOfADeadVoter) {
   }
 }
 
+TEST(StayWhileNeeded, ItSaysWhichVoterIsDeadAndWhichLacksALink) {
+  Script s(1, Script::durable(5));
+  ASSERT_TRUE(found_staying(s, 5));
+  Place& leader = s.leader();
+  Place& stopping = s.other(0, {&leader});
+  Place& far = s.other(1, {&leader});
+  Place& dead = s.other(2, {&leader});
+  dead.crash();
+  s.isolate(far, {&stopping});
+  s.pass(2s);
+  stopping.stop();
+  s.pass(3s);
+  ASSERT_TRUE(stopping.lives());
+  EXPECT_THAT(stopping.status().waiting_for,
+              HasSubstr(dead.name() + " to be up, and " + far.name() + " to have a direct link"));
+  s.mend(leader, far);
+  ASSERT_TRUE(s.pass_until([&] { return !stopping.lives(); }, 2s));
+  EXPECT_TRUE(s.written(leader, "key", "value"));
+  EXPECT_EQ(s.failure(), "");
+}
+
 TEST(StayWhileNeeded, ARelayExitsIfTheOthersHaveAQuorumWithoutIt) {
   Script s(1, Script::durable(5));
   ASSERT_TRUE(found_staying(s, 5));

@@ -18,6 +18,10 @@ def address_of(node):
     return f"127.0.0.1:{node.client_port}"
 
 
+def status_text(node):
+    return " ".join(nodes.run("status", address_of(node))[1].split())
+
+
 def stop_together(group):
     for node in group:
         node.process.send_signal(signal.SIGTERM)
@@ -34,9 +38,10 @@ class StayWhileNeeded(unittest.TestCase):
         dead, stopping, remaining = cluster = self.nodes.cluster(3, PATIENT)
         dead.kill()
         stopping.process.send_signal(signal.SIGTERM)
-        stopping.wait_logged("keeps voting, up to --leave-timeout, and waits for n1")
-        _, text, _ = nodes.run("status", address_of(stopping))
-        self.assertIn("n1 to be up", " ".join(text.split()))
+        stopping.wait_logged("keeps voting, up to --leave-timeout, and waits for n1 to be up")
+        self.assertNotIn("direct link", stopping.log())
+        # During an election, it waits for n3 too.
+        nodes.wait_until(lambda: "n1 to be up" in status_text(stopping), "it names the dead voter")
         wait_status(stopping, "health_advice", "start the missing voters again")
         self.assertNotIn("ram evict", stopping.status()["health_advice"])
         # Without the option, it would have exited within two seconds.
@@ -53,6 +58,17 @@ class StayWhileNeeded(unittest.TestCase):
         stopping.start().wait_ok()
         # PATIENCE is shorter than their timeout.
         self.assertEqual(stop_together(cluster), [0, 0, 0])
+
+    def test_it_logs_again_when_it_waits_for_other_voters(self):
+        dead, stopping, remaining = self.nodes.cluster(3, PATIENT)
+        dead.kill()
+        stopping.process.send_signal(signal.SIGTERM)
+        stopping.wait_logged("waits for n1 to be up")
+        # These lines are at least two seconds apart.
+        until = stopping.status()["uptime_ms"] + 2000
+        nodes.wait_until(lambda: stopping.status()["uptime_ms"] > until, "it may log again")
+        remaining.pause()
+        stopping.wait_logged("(?s)waits for n1 to be up.*waits for (n1, n3|n3, n1) to be up")
 
     def test_of_five_voters_it_may_go_once_the_dead_ones_are_evicted(self):
         *dead, stopping, remaining, _ = self.nodes.cluster(5, PATIENT)
@@ -100,7 +116,7 @@ class LastCopy(unittest.TestCase):
         survivor.wait_logged("n1, n2 restarted empty, so waiting cannot help")
         survivor.process.send_signal(signal.SIGTERM)
         survivor.wait_logged("only copy of the data, and loses it at")
-        text = " ".join(nodes.run("status", address_of(survivor))[1].split())
+        text = status_text(survivor)
         self.assertIn("save it now with `ram dump --stale`; then run `ram recover`", text)
         self.assertNotIn("check the network", text)
         self.assertIn("save it now", nodes.run("status", address_of(survivor), "--check")[2])

@@ -63,6 +63,7 @@ Staying::Verdict Staying::turn(Instant now) {
   if (since_ == kNever) {
     since_ = now;
     commit_at_stop_ = known_commit();
+    next_log_ = now + node_.timeouts().silence;
   }
   // Only the next leader's report shows whom that leader reaches.
   if (node_.leads() || !node_.leader()) acknowledged_.clear();
@@ -78,7 +79,9 @@ Staying::Verdict Staying::turn(Instant now) {
     return Verdict::kTimeIsUp;
   }
   if (waiting_for_.empty()) return Verdict::kMayGo;
-  if (now - since_ >= node_.timeouts().silence && !std::exchange(has_logged_, true)) {
+  if (now >= next_log_ && waiting_for_ != logged_) {
+    logged_ = waiting_for_;
+    next_log_ = now + node_.timeouts().no_quorum;
     node_.log().warning("this node keeps voting, up to --leave-timeout, and waits for " +
                         waiting_for_);
   }
@@ -149,8 +152,8 @@ std::string Staying::why_needed(Instant now, const consensus::Configuration& mem
   size_t running = 1;
   size_t reliable = 0;
   bool does_any_remain = false;
-  bool are_all_relayed = true;  // of the missing voters
-  std::string missing;
+  std::string down;
+  std::string relayed;
   for (const consensus::Server& server : members.servers) {
     if (server.role != consensus::Role::kVoter || server.id == node_.id()) continue;
     const Voter state = state_of(now, server);
@@ -159,14 +162,18 @@ std::string Staying::why_needed(Instant now, const consensus::Configuration& mem
     if (state == Voter::kFit || state == Voter::kStaying) {
       ++reliable;
     } else if (const auto described = decode_description(server.description)) {
-      missing.append(missing.empty() ? "" : ", ").append(described->name);
       // The leader also tries a relay to a dead voter.
-      are_all_relayed &= is_up(now, server) && needs_this_relay(node_, now, server.id);
+      const bool lacks_link = is_up(now, server) && needs_this_relay(node_, now, server.id);
+      std::string& names = lacks_link ? relayed : down;
+      names.append(names.empty() ? "" : ", ").append(described->name);
     }
   }
   if (!does_any_remain || reliable >= members.majority() || running < members.majority()) return {};
-  const char* const need = are_all_relayed ? " to have a direct link to the leader" : " to be up";
-  return (missing.empty() ? "another voter" : missing + need) +
+  std::string needs = down.empty() ? "" : down + " to be up";
+  if (!relayed.empty()) {
+    needs += (needs.empty() ? "" : ", and ") + relayed + " to have a direct link to the leader";
+  }
+  return (needs.empty() ? "another voter" : needs) +
          ", because the other voters have no quorum without this one";
 }
 

@@ -68,8 +68,9 @@ class Staying {
   std::map<NodeId, LogIndex> acknowledged_;  // at least, by the leader's last report
   Instant since_ = kNever;                   // this node is stopping
   LogIndex commit_at_stop_;
-  bool has_logged_ = false;
   std::string waiting_for_;
+  std::string logged_;  // the last `waiting_for_` in the log
+  Instant next_log_ = kNever;
 };
 
 }  // namespace ram::node
