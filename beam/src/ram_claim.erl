@@ -261,8 +261,8 @@ take(#claim{table = Table, key = Key, monitor = Monitor, deadline = Deadline} = 
     ram_watch:retry(Try, [{Table, Key}], Monitor, Deadline).
 
 try_take(#claim{table = Table, key = Key} = Claim, Deadline) ->
-    {Stored, Conditions} = read_after_release(Table, Key, Deadline),
-    case holder(Stored) =:= undefined andalso write(Claim, Conditions, Deadline) of
+    {Holder, Conditions} = holder_after_release(Table, Key, Deadline),
+    case Holder =:= undefined andalso write(Claim, Conditions, Deadline) of
         false ->
             taken;
         conflict ->
@@ -273,18 +273,34 @@ try_take(#claim{table = Table, key = Key} = Claim, Deadline) ->
     end.
 
 %% A claim that this VM has released is free, though its erase may still be under way.
-read_after_release(Table, Key, Deadline) ->
-    {Stored, _} = Read = ram_node:read_for_update(Table, Key, Deadline),
+%%
+%% The holder is checked before the release. Otherwise one that releases and exits between the two
+%% checks would seem to have died with its claim, and the write would conflict with the erase.
+holder_after_release(Table, Key, Deadline) ->
+    {Stored, Conditions} = ram_node:read_for_update(Table, Key, Deadline),
+    Holder = holder(Stored),
+    case Stored =/= none andalso await_erase(Stored) of
+        true ->
+            {Now, NewConditions} = ram_node:read_for_update(Table, Key, Deadline),
+            {holder(Now), NewConditions};
+        false ->
+            {Holder, Conditions}
+    end.
+
+%% Returns true if this VM may have erased the claim by now.
+await_erase(Stored) ->
     Released = fun(In) -> ets:member(In, {released, Stored}) orelse not ets:member(In, Stored) end,
     case {decode(Stored), local_claims(Released)} of
         {{_, Keeper}, true} when node(Keeper) =:= node() ->
             Monitor = monitor(process, Keeper),
             receive
-                {'DOWN', Monitor, _, _, _} -> ram_node:read_for_update(Table, Key, Deadline)
-            after ?ERASE_TIMEOUT_MS -> demonitor(Monitor, [flush]), Read
+                {'DOWN', Monitor, _, _, _} -> true
+            after ?ERASE_TIMEOUT_MS -> demonitor(Monitor, [flush]), false
             end;
+        {none, _} ->
+            true;  % without a node name, a VM recognizes a claim only while its keeper lives
         _ ->
-            Read
+            false
     end.
 
 write(#claim{table = Table, key = Key, value = Value, mark = Mark}, Conditions, Deadline) ->

@@ -14,6 +14,7 @@
 
 all() ->
     [transactions_on_one_key, transactions_that_keep_a_value_unique, updates, bags, fills, locks,
+     a_lock_that_is_released_during_a_try_takes_one_write,
      a_full_bag_is_rewritten_once, readers_of_a_changed_key_take_no_turns,
      a_fun_that_hangs_loses_its_turn, a_transaction_that_no_longer_conflicts_needs_no_turn,
      a_queue_of_readers_empties_by_itself, a_transaction_gives_up_in_the_queue].
@@ -122,6 +123,30 @@ fills(_) ->
 locks(_) ->
     {_, Commits} = commits_of(fun(_) -> ram:with_lock(lock, fun(_) -> ok end, ?PATIENT) end),
     ?assert(Commits =< 2, {commits_of_each, Commits}).
+
+%% A waiter uses the table of local claims four times until its first try has failed. Before each
+%% of these in turn, the holder releases the lock and exits.
+a_lock_that_is_released_during_a_try_takes_one_write(_) ->
+    Commits = ram_test_pause:with_pauses({ram_claim, local_claims, 1}, fun() ->
+        [count_calls({ram_node, commit, 2}, fun() -> hand_over_lock(N) end) || N <- [1, 2, 3, 4]]
+    end),
+    ?assertEqual([4, 4, 4, 4], Commits, "a write and an erase for each of two holders").
+
+hand_over_lock(Nth) ->
+    Test = self(),
+    Hold = fun(_) -> Test ! locked, receive release -> ok end end,
+    {Holder, HolderMonitor} = spawn_monitor(fun() -> ram:with_lock(lock, Hold) end),
+    ?assertEqual(locked, next_message()),
+    [{_, {Holder, Keeper}}] = ets:tab2list(ram_claims),
+    ram_test_pause:pause_call(Nth),
+    Waiter = erpc:send_request(node(), ram, with_lock, [lock, fun(_) -> ok end]),
+    {paused, Paused} = next_message(),
+    Holder ! release,
+    ?assertEqual({'DOWN', HolderMonitor, process, Holder, normal}, next_message()),
+    ram_test:eventually(fun() -> not is_process_alive(Keeper) end),
+    ram_test_pause:resume(Paused),
+    ok = erpc:receive_response(Waiter),
+    ram_test:eventually(fun() -> ets:tab2list(ram_claims) =:= [] end).
 
 %% The row is full of repeats, and all inserters have found it so.
 a_full_bag_is_rewritten_once(_) ->
