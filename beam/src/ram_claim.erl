@@ -274,33 +274,29 @@ try_take(#claim{table = Table, key = Key} = Claim, Deadline) ->
 
 %% A claim that this VM has released is free, though its erase may still be under way.
 %%
-%% The holder is checked before the release. Otherwise one that releases and exits between the two
-%% checks would seem to have died with its claim, and the write would conflict with the erase.
+%% This checks first whether the holder is alive, and then whether it has released. In the other
+%% order, a holder that releases and exits in between would seem to have died with its claim. The
+%% write would then conflict with the erase.
 holder_after_release(Table, Key, Deadline) ->
     {Stored, Conditions} = ram_node:read_for_update(Table, Key, Deadline),
     Holder = holder(Stored),
-    case Stored =/= none andalso await_erase(Stored) of
-        true ->
-            {Now, NewConditions} = ram_node:read_for_update(Table, Key, Deadline),
-            {holder(Now), NewConditions};
-        false ->
-            {Holder, Conditions}
-    end.
-
-%% Returns true if this VM may have erased the claim by now.
-await_erase(Stored) ->
+    ReadAgain = fun() ->
+        {Now, NewConditions} = ram_node:read_for_update(Table, Key, Deadline),
+        {holder(Now), NewConditions}
+    end,
     Released = fun(In) -> ets:member(In, {released, Stored}) orelse not ets:member(In, Stored) end,
     case {decode(Stored), local_claims(Released)} of
         {{_, Keeper}, true} when node(Keeper) =:= node() ->
             Monitor = monitor(process, Keeper),
             receive
-                {'DOWN', Monitor, _, _, _} -> true
-            after ?ERASE_TIMEOUT_MS -> demonitor(Monitor, [flush]), false
+                {'DOWN', Monitor, _, _, _} -> ReadAgain()
+            after ?ERASE_TIMEOUT_MS -> demonitor(Monitor, [flush]), {holder(Stored), Conditions}
             end;
-        {none, _} ->
-            true;  % without a node name, a VM recognizes a claim only while its keeper lives
+        {none, _} when Stored =/= none ->
+            %% A VM without a node name recognizes its claim only until the keeper has erased it.
+            ReadAgain();
         _ ->
-            false
+            {Holder, Conditions}
     end.
 
 write(#claim{table = Table, key = Key, value = Value, mark = Mark}, Conditions, Deadline) ->

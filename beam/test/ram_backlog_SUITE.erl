@@ -124,8 +124,8 @@ locks(_) ->
     {_, Commits} = commits_of(fun(_) -> ram:with_lock(lock, fun(_) -> ok end, ?PATIENT) end),
     ?assert(Commits =< 2, {commits_of_each, Commits}).
 
-%% A waiter uses the table of local claims four times until its first try has failed. Before each
-%% of these in turn, the holder releases the lock and exits.
+%% A waiter uses the table of local claims four times in its first try. In each round it pauses
+%% before another of those uses, while the holder releases the lock and exits.
 a_lock_that_is_released_during_a_try_takes_one_write(_) ->
     Commits = ram_test_pause:with_pauses({ram_claim, local_claims, 1}, fun() ->
         [count_calls({ram_node, commit, 2}, fun() -> hand_over_lock(N) end) || N <- [1, 2, 3, 4]]

@@ -5,8 +5,8 @@
 %% For the changed module.
 -export([on_call/0]).
 
-%% Runs `Fun' with a copy of the module in which `pause_call/1' applies to the function. Requires
-%% that no process is in the module's code before or after `Fun'.
+%% While `Fun' runs, `pause_call/1' can pause calls of the function. This reloads the module, so no
+%% process may be in its code before or after `Fun'.
 with_pauses({Module, Name, Arity}, Fun) ->
     {Module, Original, File} = code:get_object_code(Module),
     {ok, {_, [{abstract_code, {_, Forms}}]}} = beam_lib:chunks(Original, [abstract_code]),
@@ -32,8 +32,8 @@ on_call() ->
 
 add_hook({function, At, Name, Arity, Clauses}, Name, Arity) ->
     Hook = {call, At, {remote, At, {atom, At, ?MODULE}, {atom, At, on_call}}, []},
-    {function, At, Name, Arity,
-     [{clause, Line, Head, Guards, [Hook | Body]} || {clause, Line, Head, Guards, Body} <- Clauses]};
+    Add = fun({clause, Anno, Head, When, Body}) -> {clause, Anno, Head, When, [Hook | Body]} end,
+    {function, At, Name, Arity, lists:map(Add, Clauses)};
 add_hook(Form, _, _) ->
     Form.
 
