@@ -148,7 +148,7 @@ TEST(StayWhileNeeded, ItSaysWhichVoterIsDeadAndWhichLacksALink) {
   s.pass(3s);
   ASSERT_TRUE(stopping.lives());
   EXPECT_THAT(stopping.status().waiting_for,
-              HasSubstr(dead.name() + " to be up, and " + far.name() + " to have a direct link"));
+              HasSubstr(dead.name() + " to be up, or " + far.name() + " to have a direct link"));
   s.mend(leader, far);
   ASSERT_TRUE(s.pass_until([&] { return !stopping.lives(); }, 2s));
   EXPECT_TRUE(s.written(leader, "key", "value"));

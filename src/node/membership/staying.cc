@@ -171,7 +171,7 @@ std::string Staying::why_needed(Instant now, const consensus::Configuration& mem
   if (!does_any_remain || reliable >= members.majority() || running < members.majority()) return {};
   std::string needs = down.empty() ? "" : down + " to be up";
   if (!relayed.empty()) {
-    needs += (needs.empty() ? "" : ", and ") + relayed + " to have a direct link to the leader";
+    needs += (needs.empty() ? "" : ", or ") + relayed + " to have a direct link to the leader";
   }
   return (needs.empty() ? "another voter" : needs) +
          ", because the other voters have no quorum without this one";
