@@ -20,5 +20,9 @@ inline constexpr Level kLevelFour{4};
 inline constexpr Level kLevelFive{5};
 // The highest level that this build supports.
 inline constexpr Level kLevelOfThis = kLevelFive;
+// The lowest level of stored data.
+inline constexpr Level kLevelStoredMin = kLevelThree;
+// The lowest level at which a cluster serves; peers speak at least this.
+inline constexpr Level kLevelServedMin = kLevelFive;
 
 }  // namespace ram

@@ -15,7 +15,7 @@ ram_layer(NAME node
           membership/hand_over.cc membership/joining.cc membership/levels.cc
           membership/bootstrap_check.cc membership/staying.cc membership/succession.cc
           membership/membership.cc membership/membership_changes.cc membership/membership_leaving.cc
-          membership/meetings.cc membership/membership_identity.cc
+          membership/meetings.cc membership/membership_identity.cc membership/old_members.cc
           membership/other_clusters.cc membership/quorum_recovery.cc membership/recovery.cc
           membership/restart.cc membership/voter_rules.cc
           memory/growth.cc memory/memory_budget.cc memory/memory_gate.cc memory/memory_limit.cc

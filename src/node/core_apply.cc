@@ -44,9 +44,8 @@ void NodeCore::watch_use(Instant now) {
 
 // A node that restarts, stops or copies a shard waits for entries itself.
 bool NodeCore::is_idle() const {
-  return gate_.use().is_idle() && node_.machine().level() >= kLevelFive &&
-         !has_standing_clients() && node_.is_described() && !membership_.departure().begun() &&
-         !node_.is_copy();
+  return gate_.use().is_idle() && !has_standing_clients() && node_.may_serve() &&
+         !membership_.departure().begun() && !node_.is_copy();
 }
 
 // Tells the leader how soon this follower needs the stable index.

@@ -72,7 +72,7 @@ bool NodeCore::disk_phase(Instant now, bool may_load) {
     if (membership_.turn_disk(now)) start_from_disk(now);
     if (!node_.has_replica()) recovery_.turn(now);
     if (!membership_.spent()) return true;
-  } else if (node_.has_replica() && persistence_->failure().ok()) {
+  } else if (node_.has_replica() && failure().ok()) {
     persistence_->connect_replica(now);
     persistence_->save_snapshots(now);
   }
@@ -87,7 +87,7 @@ bool NodeCore::disk_phase(Instant now, bool may_load) {
 // Leadership. So this comes before the phases that use them. Two other places replace the state,
 // and tell the parts themselves: a restart in phase 1, and the fork of a shard in phase 4.
 NodeCore::Standing NodeCore::membership_phase(Instant now) {
-  if (membership_.spent()) return Standing::kHalted;
+  if (membership_.spent() || is_frozen()) return Standing::kHalted;
   if (!node_.has_replica() && membership_.founding().started()) start_founded(now);
   membership_.turn_leaving(now);
   if (membership_.spent()) return Standing::kHalted;
@@ -152,6 +152,7 @@ void NodeCore::propose_phase(Instant now) {
 void NodeCore::apply_phase(Instant now) {
   RAM_CHECK(node_.machine().applied() == node_.applied());
   const LogIndex applied_before = node_.applied();
+  const bool served_before = node_.may_serve();
   turn_leases(now);
   availability_.watch_wait(now);
 
@@ -163,7 +164,7 @@ void NodeCore::apply_phase(Instant now) {
   publish_write_limit();
   forwarding_.turn();
   if (are_shards_due_) turn_shards(now);
-  if (!node_.is_described()) {
+  if (!served_before) {
     incarnations_.check_own(now);
     // Its first write must not evict keys for a limit that does not apply.
     if (node_.is_described())

@@ -53,9 +53,8 @@ void NodeCore::turn_ephemeral(Instant now) {
   if (has_owners && now < ephemeral_.next_deadline()) ephemeral_.enter(ephemeral_rules());
   ephemeral_.watch(now, why_lost, reads_.asker());
   if (!node_.is_described()) ephemeral_.on_owners_dead(dead_incarnation(node_));
-  if (node_.machine().level() == kLevelZero || !node_.leader() || !node_.is_member()) return;
-  if (node_.replica().installing() || membership_.is_handing_over() || !node_.is_described())
-    return;
+  if (!node_.leader() || !node_.is_member() || !node_.may_serve()) return;
+  if (node_.replica().installing() || membership_.is_handing_over()) return;
   const bool leads =
       node_.leader_watch().leads(node_.replica()) && node_.replica().barrier_committed();
   if (leads && node_.machine().served().is_shard() && !membership_.departure().closed()) {
@@ -83,7 +82,7 @@ void NodeCore::send_own_records(Instant now) {
     disk_reports_.beat(now, [this](NodeId member) { return reporter_.is_reachable(member); });
   }
   log_admission_.refuse_writes();
-  if (!node_.leader() || !node_.is_described() || node_.machine().is_stopped()) return;
+  if (!node_.leader() || !node_.may_serve() || node_.machine().is_stopped()) return;
   if (own_.take_doubt()) own_.resend(now, logged(node_.incarnation()), carry);
   // A silent leader may be dead, so it gets no new records. If the quorum turns out to be lost, an
   // unsent write can fail as not applied, whereas a sent one has an unknown outcome.
@@ -200,14 +199,9 @@ void NodeCore::append_record(Instant now, SharedBytes& record) {
 // earlier leader may have been lost. Requires: this node leads, with --revisions-from-clock.
 void NodeCore::raise_revision_to_clock(Instant now) {
   const Term term = node_.replica().term();
-  if (node_.machine().revision() || raised_in_ == term) return;
+  if (node_.machine().revision() || raised_in_ == term || node_.awaits_raise()) return;
   raised_in_ = term;
   if (has_unapplied_writes(node_)) return;
-  if (node_.machine().level() < kLevelFive) {
-    return node_.log().warning(
-        "--revisions-from-clock has no effect, because the cluster is below format level 5; "
-        "bootstrap it with ram 0.6 or later on all nodes, and without --hold-level");
-  }
   const WallMs wall = node_.clock().wall();
   SetShard change;
   change.revision_floor = Revision(clock_floor(wall));

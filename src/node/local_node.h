@@ -63,6 +63,12 @@ class LocalNode {
   bool is_described() const { return is_described_; }
   // This node has resumed in a cluster whose level it does not understand, and must exit.
   bool is_outdated() const { return is_outdated_; }
+  // This node's data is below kLevelServedMin. It only catches up, votes, recovers and raises.
+  bool awaits_raise() const { return machine_ && machine_->level() < kLevelServedMin; }
+  // This node may take calls and send writes, as far as its restart and its data are concerned.
+  bool may_serve() const { return is_described_ && !awaits_raise(); }
+  // Not OK: this node cannot run in its cluster, and must exit.
+  const Status& failure() const { return failure_; }
   store::StoreSlot& slot() const { return slot_; }
   const Clock& clock() const { return clock_; }
   Log& log() const { return log_; }
@@ -84,8 +90,7 @@ class LocalNode {
   ClusterId cluster() const { return cluster_; }
   // The cluster's timeouts, or those of this node's option before it has a cluster.
   const Timeouts& timeouts() const { return timeouts_; }
-  // The set of failover timeouts, short or long, that applies now. It changes when the raise to
-  // cluster level 3 is applied.
+  // The cluster's set of failover timeouts, short or long.
   const FailoverPace& pace() const {
     const bool is_short = machine_ && machine_->parameters().has_short_pace();
     return is_short ? timeouts_.short_pace : timeouts_.long_pace;
@@ -170,6 +175,10 @@ class LocalNode {
   // Requires: a replica, and !is_described().
   void set_described();
   void set_outdated() { is_outdated_ = true; }
+  void fail(Status why) {
+    failure_ = std::move(why);
+    wake();
+  }
   // Creates the replica and the leases for the cluster of `parameters`. The references outlive
   // them.
   void enter(const machine::Parameters& parameters, consensus::Transport& transport,
@@ -198,6 +207,7 @@ class LocalNode {
   bool has_disk_ = false;
   bool is_described_ = true;
   bool is_outdated_ = false;
+  Status failure_;
   bool joins_parent_ = false;
   store::StoreSlot& slot_;
   const Clock& clock_;

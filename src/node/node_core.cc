@@ -91,14 +91,19 @@ void NodeCore::start(Instant now) {
 // ---- calls ----
 
 Status NodeCore::refusal(Instant now) const {
+  if (Status status = refusal_of_operators(now); !status.ok()) return status;
+  if (!node_.awaits_raise()) return Status();
+  return Status::joining("this node waits for " + level_.what_raise_waits_for());
+}
+
+Status NodeCore::refusal_of_operators(Instant now) const {
   if (membership_.spent()) {
     return Status::joining(membership_.departure().over()
                                ? "this node is stopping; use another node"
                                : "this node is about to rejoin as a new member");
   }
   if (is_frozen()) {
-    const Status failure = persistence_->failure();
-    if (!failure.ok()) return Status::unavailable(failure.message());
+    if (const Status why = failure(); !why.ok()) return Status::unavailable(why.message());
     return Status::joining("this node is loading or saving its data");
   }
   if (persistence_ && membership_.restart().lacks_quorum(now)) return no_majority();
@@ -190,7 +195,7 @@ void NodeCore::operate(Instant now, AdminKind kind, const std::string& name, Ins
   if (is_leave &&
       (!node_.has_replica() || membership_.spent() || !membership_.restart().is_over())) {
     done(Status());  // no quorum counts on this node
-  } else if (const Status status = refusal(now); !status.ok() && !is_leave) {
+  } else if (const Status status = refusal_of_operators(now); !status.ok() && !is_leave) {
     done(status);
   } else if (admin_.add(now, kind, name, deadline, std::move(done))) {
     next_call_deadline_ = std::min(next_call_deadline_, deadline);
@@ -306,8 +311,7 @@ Instant NodeCore::next_deadline() const {
   if (is_over && !persistence_) return kNever;
   if (node_.is_woken()) return Instant::min();
   // A full disk is tried again with the heartbeats.
-  if (persistence_ && (is_over || is_frozen()))
-    return std::min(next_heartbeat_, next_call_deadline_);
+  if (is_over || is_frozen()) return std::min(next_heartbeat_, next_call_deadline_);
   Instant next = std::min({next_heartbeat_, next_call_deadline_, expiry_.next_look()});
   next = std::min(next, waiters_.next_deadline());
   next = std::min(next, compactor_.next_deadline());

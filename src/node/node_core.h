@@ -179,8 +179,10 @@ class NodeCore final : consensus::Transport,
   std::vector<TableInfo> tables() const;
   uint64_t table_size(std::string_view name) const;
   // Not OK: the core has stopped for good. kUnavailable: an I/O error; kInvalid: the data directory
-  // or the cluster is of a newer version.
-  Status failure() const { return persistence_ ? persistence_->failure() : Status(); }
+  // or the cluster is of a newer version, or the cluster is too old.
+  Status failure() const {
+    return persistence_ && node_.failure().ok() ? persistence_->failure() : node_.failure();
+  }
   // These are null, none or 0 until the node is a member.
   ClusterId cluster() const { return node_.cluster(); }
   LogIndex applied() const { return node_.applied(); }
@@ -239,6 +241,8 @@ class NodeCore final : consensus::Transport,
   // ---- calls (node_core.cc) ----
   // Why a call cannot be taken now; OK if it can.
   Status refusal(Instant now) const override;
+  // The same for an operator's request, which need not wait for the raise of old data.
+  Status refusal_of_operators(Instant now) const;
   Status no_majority() const;
 
   // ---- the port of the waiters (core_blocking.cc) ----
@@ -380,7 +384,9 @@ class NodeCore final : consensus::Transport,
 
   // ---- the data directory (core_disk.cc) ----
   // The node neither sends nor serves: it is loading, saving a recovery, or its disk has failed.
-  bool is_frozen() const { return persistence_ && persistence_->freezes_node(); }
+  bool is_frozen() const {
+    return !node_.failure().ok() || (persistence_ && persistence_->freezes_node());
+  }
   // The leader holds back records until its disk has caught up.
   bool waits_for_disk() const { return persistence_ && persistence_->leader().is_holding(); }
   // Starts a replica from what was loaded. Requires: Found::has_state.

@@ -5,6 +5,7 @@
 #include <cstdint>
 
 #include "base/eviction_policy.h"
+#include "base/level.h"
 #include "base/limits.h"
 #include "base/output_buffer_limits.h"
 #include "base/shard_rows.h"
@@ -270,10 +271,13 @@ constexpr OptionRow kRows[] = {
      }},
     {"hold-level", kCluster, &NodeOptions::hold_level, "N",
      "Keep the cluster's format level at or below N, so that\n"
-     "an upgrade can be rolled back (0 is version 0.1).\n"
+     "an upgrade can be rolled back (5 is version 0.9).\n"
      "ram status shows the levels",
-     "from 0 to 255",
-     [](const ServeOptions& options) { return options.hold_level.value_or(0) <= UINT8_MAX; }},
+     "from 5 to 255. To upgrade from a lower level, remove it under ram 0.9.0, and run `ram raise`",
+     [](const ServeOptions& options) {
+       const unsigned level = options.hold_level.value_or(UINT8_MAX);
+       return level >= static_cast<unsigned>(kLevelServedMin) && level <= UINT8_MAX;
+     }},
     {"reads", kCluster, choice<&NodeOptions::reads>(kReads), "HOW",
      "The read mode: local (from memory, under a read lease),\n"
      "leader (ask the leader) or quorum (ask a majority, and\n"

@@ -167,9 +167,6 @@ Status check_non_voting(const NodeOptions& options) {
     return Status::invalid(
         "non-voting: this node cannot bootstrap a cluster; name one to join (--join HOST:PORT)");
   }
-  if (options.hold_level && Level{static_cast<uint8_t>(*options.hold_level)} < kLevelTwo) {
-    return Status::invalid("non-voting: it needs format level 2; leave out --hold-level");
-  }
   return {};
 }
 

@@ -112,8 +112,13 @@ TEST(NodeOptions, AMemoryLimitBelowZeroIsNoneOrRefused) {
 TEST(NodeOptions, ANonVotingNodeNeedsAJoinListAndLevelTwo) {
   EXPECT_THAT(refusal({.non_voting = true}), StartsWith("non-voting: this node cannot bootstrap"));
   EXPECT_TRUE(check_options({.wait_for_join = true, .non_voting = true}).ok());
-  EXPECT_THAT(refusal({.join = {"h:1"}, .hold_level = 1, .non_voting = true}),
-              HasSubstr("leave out --hold-level"));
+}
+
+TEST(NodeOptions, ALevelThatThisVersionCannotServeCannotBeHeld) {
+  for (const unsigned level : {0U, 4U}) {
+    EXPECT_THAT(refusal({.hold_level = level}), HasSubstr("remove it under ram 0.9.0"));
+  }
+  EXPECT_TRUE(check_options({.hold_level = 5}).ok());
 }
 
 TEST(NodeOptions, AMemoryLimitWithoutItsUnitIsRefused) {

@@ -531,7 +531,7 @@ void Runtime::pass() {
     core_->check_invariants();
   }
 #endif
-  if (data_ && stop_if_failed()) return;
+  if (stop_if_failed()) return;
   if (memory_.current_room != nullptr && *memory_.current_room != room_) {
     room_ = *memory_.current_room;
     core_->on_resize(largest_limit(room_));

@@ -1,5 +1,6 @@
 #include "node/membership/administration.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/limits.h"
@@ -12,8 +13,9 @@ using consensus::Server;
 
 bool Administration::add(Instant now, AdminKind kind, const std::string& name, Instant deadline,
                          AdminRequests::Done done) {
+  const Level level = std::max(common_level(node_.replica().latest()), kLevelServedMin);
   AdminRequests::Pending pending{.kind = kind,
-                                 .level = common_level(node_.replica().latest()),
+                                 .level = level,
                                  .target_name = name,
                                  .deadline = deadline,
                                  .done = std::move(done),

@@ -6,6 +6,9 @@
 // it only while all members support it and no membership change is in progress. It also admits no
 // node below the level in its log, even if that entry is uncommitted: another leader could commit
 // the entry long after the admission.
+//
+// The raise of stored data to kLevelServedMin is the exception: it needs only a majority of the
+// voters. Nothing is served before it, so a wait for a dead member would be an outage.
 
 #include "node/membership/cluster_level.h"
 
@@ -33,8 +36,23 @@ std::string ClusterLevel::what_level_waits_for() const {
   return who.empty() ? "all nodes are upgraded: run `ram raise`, or wait for --evict-after" : who;
 }
 
+std::string ClusterLevel::what_raise_waits_for() const {
+  const consensus::Configuration& members = node_.replica().latest();
+  const std::string raise = "raise the format level from " + number_of(node_.machine().level()) +
+                            " to " + number_of(kLevelServedMin);
+  if (has_majority_at(kLevelServedMin, members)) {
+    return "the leader to " + raise + "; if the leader runs ram 0.9.0, run `ram raise`";
+  }
+  return "a majority of the voters to start with this version, and to " + raise + "; " +
+         who_is_below(kLevelServedMin, members);
+}
+
 void ClusterLevel::watch_level(Instant now) {
   if (node_.machine().level() >= kLevelOfThis || node_.replica().latest().servers.empty()) return;
+  if (node_.awaits_raise()) {
+    if (has_majority_at(kLevelServedMin, node_.replica().latest())) raise_to(now, kLevelServedMin);
+    return;
+  }
   Level common = common_level(node_.replica().latest());
   if (!node_.leader_watch().leads(node_.replica())) return level_watch_.look(now, common);
   for (const Admission::Candidate& candidate :
@@ -45,31 +63,16 @@ void ClusterLevel::watch_level(Instant now) {
   raise_to(now, level_watch_.settled(now));
 }
 
-// Does nothing if the level cannot be raised now. Requires: all members support `level`.
+// Does nothing if the level cannot be raised now.
 void ClusterLevel::raise_to(Instant now, Level level) {
   if (!node_.leader_watch().leads(node_.replica()) || membership_.is_handing_over()) return;
   if (!node_.replica().barrier_committed() || node_.replica().changing() ||
       level <= node_.level_in_log())
     return;
-  const bool chooses_pace = level >= kLevelThree && node_.level_in_log() < kLevelThree;
-  const auto is_unmeasured = [&](const consensus::Server& server) {
-    return server.id != node_.id() &&
-           !node_.round_trips().is_measured(node_.context(now), server.id,
-                                            node_.leases().times()) &&
-           !membership_.admission().silent(now, server.id);
-  };
-  if (chooses_pace && std::ranges::any_of(node_.replica().latest().servers, is_unmeasured)) return;
-  const bool keeps_long_pace =
-      chooses_pace && !node_.round_trips().allow_short_lease(node_.leases().times());
-  if (keeps_long_pace) {
-    node_.log().info(
-        "the links are too slow for a shorter read lease: the cluster keeps the lease and the "
-        "failover times of ram 0.3");
-  }
-  node_.log().info("all nodes understand " + first_version_of(level) +
-                   ": the upgrade is finalized, and no older version can join");
-  SharedBytes record(machine::encode_raise(node_.id(), level, node_.slot().current().hash_seed(),
-                                           keeps_long_pace));
+  node_.log().info("raising the format level from " + number_of(node_.machine().level()) + " to " +
+                   number_of(level) + ": the upgrade is finalized, and every node needs " +
+                   first_version_of(level) + " or later");
+  SharedBytes record(machine::encode_raise(node_.id(), level, node_.machine().parameters().order));
   submit_(now, record);
 }
 
@@ -89,6 +92,11 @@ bool ClusterLevel::has_own_order(NodeId member) const {
 // Raises the level at once, at an operator's request. Returns the reason for a refusal, or an empty
 // string if the work has begun. Requires: this node is the leader.
 std::string ClusterLevel::raise(Instant now) {
+  if (node_.awaits_raise()) {
+    // The next heartbeat makes this raise unasked.
+    if (has_majority_at(kLevelServedMin, node_.replica().latest())) return {};
+    return "the cluster waits for " + what_raise_waits_for();
+  }
   const Level level = common_level(node_.replica().latest());
   if (level <= node_.machine().level()) return what_level_waits_for();
   for (const Admission::Candidate& candidate :

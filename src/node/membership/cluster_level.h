@@ -31,6 +31,8 @@ class ClusterLevel {
 
   std::string why_too_new(std::string_view transaction) const;
   std::string what_level_waits_for() const;
+  // Completes "this node waits for". Requires: LocalNode::awaits_raise().
+  std::string what_raise_waits_for() const;
 
   // This node has become the leader.
   void on_elected(Instant now) { level_watch_.hold_until(now + node_.timeouts().silence); }

@@ -23,7 +23,7 @@ bool is_allowed_change(const std::string& current, const std::string& wanted, Le
   if (after->incarnation != before->incarnation) {
     return after->starts > before->starts && after->name == before->name && after->level >= level;
   }
-  if (level >= kLevelFour) before->name = after->name;
+  before->name = after->name;
   if (before->token_hash.empty()) before->token_hash = after->token_hash;
   before->disk = before->disk || after->disk;
   if (before->disk) before->disk_pending = false;
@@ -67,8 +67,7 @@ MemberDescription own_description(const LocalNode& node, NodeId member) {
     description.incarnation = node.incarnation();
     description.starts = node.starts();
   }
-  // The leader makes the final choice, because this node may lag. A leader that runs ram 0.5
-  // accepts this value unchanged.
+  // The leader makes the final choice, because this node may lag.
   if (node.has_replica()) {
     choose_limit(description, node.incarnation(), member, node.replica().latest(),
                  node.slot().current());
@@ -79,17 +78,11 @@ MemberDescription own_description(const LocalNode& node, NodeId member) {
 // ---- as a member ----
 
 void DescriptionChanges::take_name() {
-  if (!node_.is_described() || !node_.is_member()) return;
+  if (!node_.may_serve() || !node_.is_member()) return;
   const std::string& name = node_.options().name;
   if (name != node_.wanted_name()) {
-    if (node_.machine().level() >= kLevelFour) {
-      node_.log().info("this node is renamed from " + name + " to " + node_.wanted_name());
-      node_.set_name(node_.wanted_name());
-    } else if (!std::exchange(has_warned_of_name_, true)) {
-      node_.log().warning("this node keeps the name " + name +
-                          " until the format level is 4; upgrade all nodes, start them without "
-                          "--hold-level, and run `ram raise`");
-    }
+    node_.log().info("this node is renamed from " + name + " to " + node_.wanted_name());
+    node_.set_name(node_.wanted_name());
   }
   const Persistence* const disk = node_.persistence();
   if (disk != nullptr && disk->is_logging()) node_.options().disk->set_name(name);
@@ -105,10 +98,9 @@ void DescriptionChanges::ask(Instant now) {
   MemberDescription wanted = own_description(node_, node_.id());
   wanted.token_hash = hash;
   // The log and the manifest differ if the previous process ended during a rename.
-  const bool may_rename = node_.is_described() && node_.machine().level() >= kLevelFour;
-  if (current && !may_rename) wanted.name = current->name;
+  if (current && !node_.may_serve()) wanted.name = current->name;
   if (node_.is_described()) {
-    if (!current || !node_.is_member() || node_.machine().level() < kLevelThree) return;
+    if (!current || !node_.is_member()) return;
     wanted.disk = wanted.disk || current->disk;
     if (current->token_hash == hash && current->disk == wanted.disk &&
         current->name == wanted.name) {
@@ -146,7 +138,7 @@ void DescriptionChanges::on_addresses(NodeId member, const std::vector<std::stri
 // ---- as the leader ----
 
 void DescriptionChanges::on_request(NodeId member, const std::string& description) {
-  if (node_.leads() && node_.machine().level() >= kLevelThree) requests_[member] = description;
+  if (node_.leads()) requests_[member] = description;
 }
 
 bool DescriptionChanges::may_change() {

@@ -1,10 +1,10 @@
-// Changes of a member's description, from level 3 on (docs/internals/membership.md).
+// Changes of a member's description (docs/internals/membership.md).
 //
-// A node bootstraps or joins with a description that every version parses. As a member it asks the
+// A node bootstraps or joins without its watchdog's token hash. As a member it asks the
 // leader for its full description until its log has that. A node that has resumed from its disk
 // replaces its predecessor's description in the same way. The leader makes one configuration change
-// for each request that it allows, and a new leader is simply asked again. From level 4 on, a
-// member asks for another name in the same way.
+// for each request that it allows, and a new leader is simply asked again. A member asks for
+// another name in the same way.
 //
 // One thread.
 #pragma once
@@ -34,7 +34,7 @@ class DescriptionChanges {
 
   // With each heartbeat: asks for this node's full description, if the log lacks it.
   void ask(Instant now);
-  // From level 4 on, a member adopts its requested name and stores it. Requires: a replica.
+  // A member adopts its requested name and stores it. Requires: a replica.
   void take_name();
   // Records further addresses at which a resumed node looks for its leader.
   void on_addresses(NodeId member, const std::vector<std::string>& addresses);
@@ -58,7 +58,6 @@ class DescriptionChanges {
 
   LocalNode& node_;
   const JoinList& list_;
-  bool has_warned_of_name_ = false;
   std::map<NodeId, std::string> requests_;
   std::map<NodeId, std::vector<std::string>> told_;
 };

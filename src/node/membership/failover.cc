@@ -10,8 +10,6 @@
 namespace ram::node {
 namespace {
 
-constexpr size_t kMarkOrRaiseBytesMax = machine::kRecordHeaderBytesMax + sizeof(uint64_t) + 1;
-
 // A mark names an incarnation, and says nothing about its successor.
 std::vector<NodeId> members_among(const std::vector<NodeId>& incarnations,
                                   const consensus::Configuration& latest) {
@@ -26,13 +24,11 @@ std::vector<NodeId> members_among(const std::vector<NodeId>& incarnations,
 
 void Failover::restart() {
   own_marks_.clear();
-  raise_ = LogIndex();
   update();
 }
 
 void Failover::on_log_changed(LogIndex from) {
-  bool has_changed = raise_ >= from;
-  if (has_changed) raise_ = LogIndex();
+  bool has_changed = false;
   while (!own_marks_.empty() && own_marks_.back() >= from) {
     own_marks_.pop_back();
     has_changed = true;
@@ -42,14 +38,10 @@ void Failover::on_log_changed(LogIndex from) {
   for (LogIndex index = std::max(from, node_.applied().next()); index <= log.last(); ++index) {
     const consensus::LogEntry& entry = log.at(index);
     if (entry.kind != consensus::EntryKind::kRecord) continue;
-    if (entry.payload.size() > kMarkOrRaiseBytesMax) continue;
+    if (entry.payload.size() > machine::kRecordHeaderBytesMax) continue;
     const machine::RecordHeader record = machine::RecordReader(entry.payload.view()).header();
     if (record.kind == machine::RecordKind::kSilence && record.origin == node_.incarnation()) {
       own_marks_.push_back(index);
-      has_changed = true;
-    } else if (record.level >= kLevelThree && node_.machine().level() < kLevelThree && !raise_) {
-      raise_ = index;
-      raise_shortens_ = !record.keeps_long_pace;
       has_changed = true;
     }
   }
@@ -58,22 +50,20 @@ void Failover::on_log_changed(LogIndex from) {
 
 void Failover::update_after(LogIndex index, const machine::RecordHeader& record) {
   if (record.kind == machine::RecordKind::kSilence) std::erase(own_marks_, index);
-  if (raise_ == index) raise_ = LogIndex();
   update();
 }
 
 void Failover::update() {
   marks_seen_ = marks_.count();
+  awaits_raise_ = node_.awaits_raise();
   const Instant now = node_.clock().now();
   const bool is_short = node_.machine().parameters().has_short_pace();
   Leases& leases = node_.leases();
-  leases.set_marked(now, is_marked());
-  leases.grant_short_leases(is_short || (raise_ && raise_shortens_));
+  leases.set_marked(now, is_marked() || awaits_raise_);  // no local reads before the raise
+  leases.grant_short_leases(is_short);
   if (is_short) leases.on_short_pace(now);
-  if (node_.machine().level() >= kLevelThree) {
-    node_.replica().rank_candidates(
-        node_.pace(), members_among(marks_.all(), node_.replica().latest()), avoids_leading);
-  }
+  node_.replica().rank_candidates(
+      node_.pace(), members_among(marks_.all(), node_.replica().latest()), avoids_leading);
   node_.wake();
 }
 
@@ -82,8 +72,6 @@ bool Failover::is_marked() const {
 }
 
 void Failover::on_elected(Instant now) {
-  // Older versions keep their lease when they are marked.
-  if (node_.machine().level() < kLevelThree) return;
   std::vector<NodeId> marked = marks_.all();
   const consensus::EntryLog& log = node_.replica().log();
   for (LogIndex index = node_.applied().next(); index <= log.last(); ++index) {
@@ -99,7 +87,6 @@ void Failover::on_elected(Instant now) {
 void Failover::beat(Instant now) {
   const bool leads = node_.leader_watch().leads(node_.replica());
   if (leads) node_.round_trips().measure(node_.context(now), node_.leases().leader());
-  if (node_.machine().level() < kLevelThree) return;
   // A marked member may have resumed since.
   if (marks_.count() != 0 && !node_.peers().incarnations().empty()) update();
   node_.peers().connect_voters();

@@ -26,7 +26,9 @@ class Failover {
   void on_log_changed(LogIndex from);
   // The machine and the marks have applied the record at `index`.
   void on_applied(LogIndex index, const machine::RecordHeader& record) {
-    if (marks_.count() != marks_seen_ || !own_marks_.empty() || raise_) update_after(index, record);
+    if (marks_.count() != marks_seen_ || !own_marks_.empty() || awaits_raise_) {
+      update_after(index, record);
+    }
   }
   // This node has become the leader.
   void on_elected(Instant now);
@@ -42,9 +44,7 @@ class Failover {
   const SilenceMarks& marks_;
   size_t marks_seen_ = 0;
   std::vector<LogIndex> own_marks_;  // in the log and not applied, in order
-  // The first raise to level 3 that is in the log and not applied; 0: there is none.
-  LogIndex raise_;
-  bool raise_shortens_ = false;
+  bool awaits_raise_ = false;        // as of the last update()
 };
 
 }  // namespace ram::node

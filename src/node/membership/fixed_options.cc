@@ -73,9 +73,7 @@ bool waits_for_former_owners(const LocalNode& node) {
 Parameters parameters_to_resume_with(const LocalNode& node, const consensus::SavedState& saved,
                                      bool is_alone) {
   Parameters parameters = parameters_after(node.machine(), saved.log);
-  if (!node.options().adopt_options || !is_alone || parameters.level < kLevelFour) {
-    return parameters;
-  }
+  if (!node.options().adopt_options || !is_alone) return parameters;
   Parameters adopted = with_given_options(parameters, node.options());
   adopted.owner_timeout =
       std::max(adopted.owner_timeout, Timeouts(adopted.failover_after).owner_timeout_min);
@@ -86,7 +84,8 @@ Parameters parameters_to_resume_with(const LocalNode& node, const consensus::Sav
 }
 
 std::optional<std::string> adoption_record(const LocalNode& node) {
-  if (!is_adopting(node) || !is_only_member(node) || waits_for_former_owners(node) ||
+  if (!is_adopting(node) || node.awaits_raise() || !is_only_member(node) ||
+      waits_for_former_owners(node) ||
       parameters_after(node.machine(), node.replica().log()).has_options_of(node.parameters())) {
     return std::nullopt;
   }
@@ -108,15 +107,12 @@ std::string ignored_options_note(const LocalNode& node) {
     return what +
            "start this node with the cluster's values, or bootstrap a new cluster from a dump";
   }
-  const std::string raise = node.machine().level() < kLevelFour ? "run `ram raise`, " : "";
-  std::string no_effect;
-  if (node.options().adopt_options) {
-    no_effect = std::string("--adopt-options had no effect, because ") +
-                (raise.empty() ? "this node did not restart as the only member; "
-                               : "the cluster's upgrade is not finalized; ");
-  }
-  return what + no_effect + "start this node with the cluster's values, or to change them, " +
-         raise +
+  const char* const no_effect =
+      node.options().adopt_options
+          ? "--adopt-options had no effect, because this node did not restart as the only member; "
+          : "";
+  return what + no_effect +
+         "start this node with the cluster's values, or to change them, "
          "make it the only member (`ram leave` at the others) and restart it with --adopt-options";
 }
 

@@ -25,15 +25,6 @@ MemberDescription described(const std::string& description) {
   return *std::move(decoded);
 }
 
-// Below level 3 no node writes its id to a disk.
-std::string as_founder_at(Level level, const std::string& description) {
-  if (level >= kLevelThree || !has_disk(description)) return description;
-  MemberDescription founder = described(description);
-  founder.disk = false;
-  founder.disk_pending = true;
-  return encode_description(founder);
-}
-
 }  // namespace
 
 bool Founding::same_members(const std::vector<std::string>& a, const std::vector<std::string>& b) {
@@ -143,11 +134,11 @@ void Founding::ask(Instant now) {
   next_ask_ = now + self_.ask_every + Duration(static_cast<int64_t>(jitter));
 }
 
-Standing Founding::standing(Nonce answer, const std::string& leader, Level asker) const {
+Standing Founding::standing(Nonce answer, const std::string& leader) const {
   Standing standing;
   standing.answer = answer;
   standing.phase = has_data_ && phase_ == Phase::kFresh ? Phase::kWithdrawn : phase_;
-  standing.description = as_founder_at(asker, self_.description);
+  standing.description = self_.description;
   standing.list = self_.list;
   standing.expect = self_.expect;
   standing.leader = leader;
@@ -277,7 +268,7 @@ bool Founding::unheard(Instant now) const {
 bool Founding::add_founder(const Answer& answer, consensus::Configuration& members) const {
   if (answer.phase != Phase::kFresh) return false;
   if (!may_vote(answer.description)) return true;
-  if (!of_our_list(answer)) return false;
+  if (!of_our_list(answer) || level_of(answer.description) < kLevelServedMin) return false;
   if (answer.id < self_.id) return false;  // that one proposes
   if (members.find(answer.id) != nullptr) return false;
   const bool votes = members.servers.size() < self_.voters_max;
@@ -321,10 +312,6 @@ std::optional<consensus::Configuration> Founding::expected_founders() const {
 }
 
 void Founding::propose(consensus::Configuration members) {
-  const Level level = common_level(members);
-  for (consensus::Server& server : members.servers) {
-    server.description = as_founder_at(level, server.description);
-  }
   const ClusterId cluster{random_.next(), random_.next()};
   std::string parameters = self_.parameters(cluster, members);
   accept({cluster, std::move(parameters), std::move(members)});
@@ -337,8 +324,7 @@ void Founding::on_note(Instant now, NodeId source, const FoundingNote& note) {
   if (phase_ == Phase::kFresh) {
     const consensus::Server* self = members.find(self_.id);
     if (self == nullptr || has_data_ || !may_bootstrap()) return;
-    if (self->description != as_founder_at(common_level(members), self_.description)) return;
-    if (!may_vote(self_.description)) return;  // ram 0.2 proposes it like any other node
+    if (self->description != self_.description) return;
     std::vector<std::string> addresses;
     for (const consensus::Server& server : members.servers) {
       addresses.push_back(described(server.description).address);
@@ -419,7 +405,7 @@ void Founding::decide() {
 
 void Founding::take_step(Phase phase) {
   phase_ = phase;
-  if (!self_.save || common_level(proposal().members) < kLevelThree) return;
+  if (!self_.save) return;
   is_saving_ = true;
   self_.save(own_note());
 }

@@ -47,7 +47,6 @@
 
 #include "base/clock.h"
 #include "base/ids.h"
-#include "base/level.h"
 #include "base/log.h"
 #include "base/random.h"
 #include "node/membership/bootstrap_check.h"
@@ -139,7 +138,7 @@ class Founding {
   // Why nothing has happened yet; one line for people.
   std::string waiting_for(Instant now) const;
   // Our answer to whoever asks.
-  Standing standing(Nonce answer, const std::string& leader, Level asker = kLevelOfThis) const;
+  Standing standing(Nonce answer, const std::string& leader) const;
 
  private:
   // What the latest answer from an address said.

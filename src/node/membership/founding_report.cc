@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "node/membership/founding.h"
+#include "node/membership/levels.h"
 #include "node/peer/member_description.h"
 #include "node/report/text.h"
 
@@ -85,6 +86,11 @@ std::string Founding::differing() const {
   for (const auto& [address, answer] : answers_) {
     if (answer.phase != Phase::kFresh || !concerned(address, answer)) continue;
     if (!may_vote(answer.description)) continue;
+    if (level_of(answer.description) < kLevelServedMin) {
+      return "all bootstrapping nodes to support format level " + number_of(kLevelServedMin) +
+             "; " + what_runs(answer.description) + " at " + address +
+             ", so start it with this version, and without --hold-level";
+    }
     if (!same_members(answer.list, self_.list)) {
       lists.push_back(address + " (it has " + as_line(answer.list) + ")");
     } else if (answer.expect != self_.expect) {

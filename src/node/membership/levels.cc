@@ -8,14 +8,10 @@
 namespace ram::node {
 namespace {
 
-// By level.
-constexpr std::array<const char*, 6> kFirstVersions = {"ram 0.1", "ram 0.2", "ram 0.3",
-                                                       "ram 0.4", "ram 0.5", "ram 0.6"};
-static_assert(kFirstVersions.size() == static_cast<size_t>(kLevelOfThis) + 1);
-
-std::string number_of(Level level) {
-  return std::to_string(static_cast<unsigned>(level));
-}
+// By level, from kLevelServedMin on.
+constexpr std::array kFirstVersions = {"ram 0.6"};
+constexpr size_t kFirstNamedLevel = static_cast<size_t>(kLevelServedMin);
+static_assert(kFirstNamedLevel + kFirstVersions.size() == static_cast<size_t>(kLevelOfThis) + 1);
 
 }  // namespace
 
@@ -32,10 +28,22 @@ Level common_level(const consensus::Configuration& members) {
   return common;
 }
 
+bool has_majority_at(Level level, const consensus::Configuration& members) {
+  const auto supports = [level](const consensus::Server& server) {
+    return server.role == consensus::Role::kVoter && level_of(server.description) >= level;
+  };
+  return static_cast<size_t>(std::ranges::count_if(members.servers, supports)) >=
+         members.majority();
+}
+
+std::string number_of(Level level) {
+  return std::to_string(static_cast<unsigned>(level));
+}
+
 std::string first_version_of(Level level) {
-  const auto number = static_cast<size_t>(level);
-  return number < kFirstVersions.size() ? kFirstVersions[number]
-                                        : "a version with level " + number_of(level);
+  const size_t index = static_cast<size_t>(level) - kFirstNamedLevel;
+  return index < kFirstVersions.size() ? kFirstVersions[index]
+                                       : "a version with level " + number_of(level);
 }
 
 std::string what_runs(const std::string& description) {
@@ -52,6 +60,12 @@ std::string who_is_below(Level level, const consensus::Configuration& members) {
     who += (who.empty() ? "" : ", ") + what_runs(server.description);
   }
   return who;
+}
+
+Status too_old_to_upgrade(const std::string& cause) {
+  return Status::invalid(cause +
+                         ", so this version cannot run in that cluster. Run ram 0.9.0 on all "
+                         "nodes, without --hold-level, then `ram raise`, and then upgrade again");
 }
 
 }  // namespace ram::node

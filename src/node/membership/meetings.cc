@@ -144,11 +144,13 @@ bool Meetings::on_answer(Instant now, const std::string& address, ClusterId clus
 
 void Meetings::beat(Instant now, FunctionRef<bool(NodeId member)> is_reachable) {
   if (has_leader(now)) surveyors_.clear();
-  if (now < next_probe_ || !node_.is_member()) return;
+  // Until the raise, the answers also show old members (old_members.h).
+  const bool asks_all = node_.awaits_raise();
+  if (!asks_all && (now < next_probe_ || !node_.is_member())) return;
   next_probe_ = now + kMeetingProbeInterval;
   std::set<std::string> skipped;
   for (const consensus::Server& server : node_.replica().latest().servers) {
-    if (is_reachable(server.id) || !node_.peers().needs_link(server)) {
+    if ((!asks_all && is_reachable(server.id)) || !node_.peers().needs_link(server)) {
       skipped.insert(node_.peers().address_of(server.id));
     }
   }
@@ -159,7 +161,7 @@ Nonce Meetings::question() const {
   return Nonce(node_.incarnation().value | kMeetingQuestionBit);
 }
 
-// The question names no cluster, so that every version answers it with its own. An answer shows who
+// The question names no cluster, so that every node answers it with its own. An answer shows who
 // is there, even if the address is a DNS name or an alias.
 void Meetings::ask(const std::set<std::string>& except) {
   std::set<std::string> addresses = list_.addresses();

@@ -167,7 +167,7 @@ Founding::Self Membership::founding_self() const {
                         ClusterId cluster, const Configuration& founders) mutable {
     parameters.cluster = cluster;
     parameters.level = common_level(founders);
-    if (parameters.level != kLevelZero) parameters.order = order;
+    parameters.order = order;
     std::string bytes;
     Writer writer(bytes);
     machine::encode(writer, parameters);
@@ -176,7 +176,8 @@ Founding::Self Membership::founding_self() const {
   self.understands = [level = node_.options().level](const Proposal& proposal) {
     Reader reader(proposal.parameters);
     const machine::Parameters parameters = machine::decode_parameters(reader);
-    return parameters.cluster == proposal.cluster && parameters.level <= level && reader.finished();
+    return parameters.cluster == proposal.cluster && parameters.level >= kLevelServedMin &&
+           parameters.level <= level && reader.finished();
   };
   self.voters_max = node_.options().parameters.voters_max;
   self.ask_every = node_.timeouts().bootstrap_interval;
@@ -362,8 +363,7 @@ void Membership::on_message(Instant now, const Peer& from, const Heading& headin
         node_.has_replica() && node_.leader() && !node_.no_quorum(now)
             ? node_.peers().address_of(node_.leader())
             : "";
-    Standing answer =
-        founding_.standing(standing.question, leader_address, level_of(standing.description));
+    Standing answer = founding_.standing(standing.question, leader_address);
     if (node_.has_replica() && node_.is_copy()) answer.description = description();
     node_.peers().post(from.address, from.id, answer);
     // A founder that is slow to start may have asked before it accepted.

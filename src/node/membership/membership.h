@@ -23,6 +23,7 @@
 #include "node/membership/join_list.h"
 #include "node/membership/joining.h"
 #include "node/membership/meetings.h"
+#include "node/membership/old_members.h"
 #include "node/membership/removal.h"
 #include "node/membership/restart.h"
 #include "node/membership/shared_options.h"
@@ -66,6 +67,8 @@ class Membership {
     if (restart_.is_withheld_copy()) return true;
     if (const auto* const report = std::get_if<StatusReport>(&frame.message)) {
       staying_.on_report(frame.heading, *report);
+    } else if (const auto* const standing = std::get_if<Standing>(&frame.message)) {
+      stop_for_old_member(node_, founding_, address, frame.heading.cluster, *standing);
     }
     if (meetings_.concerns(frame) && !meetings_.admit(now, address, frame)) return true;
     return !restart_.is_over() && restart_.consume(now, address, frame);

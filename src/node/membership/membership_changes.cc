@@ -84,7 +84,7 @@ void Membership::on_message(Instant /*now*/, const Peer& from, const Heading& he
 
 // Sets the conditions that a node must meet to join.
 void Membership::set_entry_terms() {
-  admission_.expect(node_.level_in_log(),
+  admission_.expect(std::max(node_.level_in_log(), kLevelServedMin),
                     least_acceptable_limit(node_.replica().latest(), node_.slot().current()));
 }
 

@@ -116,7 +116,9 @@ void Restart::on_loaded(Instant now) {
 }
 
 bool Restart::has_asked_enough(Instant now) const {
-  if (!join_address_.empty()) return true;
+  // Any member may be too old for this version, and this node then leaves its files unchanged.
+  const bool needs_all = found().has_state && found().level < kLevelServedMin;
+  if (!join_address_.empty() && !needs_all) return true;
   // Only a node that asks nobody waits for the probe. Members send their answers to the original.
   if (!found().has_state || questions_.empty()) {
     return own_address_ != OwnAddress::kPending || now - heard_ >= node_.timeouts().silence;

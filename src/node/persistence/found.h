@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "base/level.h"
 #include "node/core_options.h"
 #include "node/peer/peer_message.h"
 #include "node/persistence/disk_status.h"
@@ -20,6 +21,7 @@ struct Found {
   std::vector<ClusterId> ancestors;                     // from which it was recovered
   NodeId member;
   bool has_state = false;            // a replica can start from it
+  Level level = kLevelStoredMin;     // the highest of that state and of its log
   consensus::Configuration members;  // the latest that is readable
   WallMs last_write{};
   std::optional<FoundingNote> bootstrap;  // the last step that was saved

@@ -157,6 +157,7 @@ void Replay::set_machine(std::unique_ptr<machine::Machine> machine) {
     return on_damage(snapshot_file_, "it is older than its log position");
   }
   is_too_new_ |= machine->level() > node_.options().level;
+  found_.level = std::max(found_.level, machine->level());
   found_.last_write = machine->stamps().last;
   snapshot_revision_ = machine->revision();
   state_.machine = std::move(machine);
@@ -186,6 +187,7 @@ bool Replay::check(const consensus::LogEntry& entry) {
     return entry.kind == consensus::EntryKind::kBarrier;
   const machine::RecordHeader header = machine::RecordReader(entry.payload.view()).header();
   is_too_new_ |= is_of_later_version(entry.payload.view(), node_.options().level);
+  found_.level = std::max(found_.level, header.level);
   if (header.time != WallMs(0)) found_.last_write = header.time;
   return !is_too_new_;
 }

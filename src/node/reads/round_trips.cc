@@ -59,29 +59,10 @@ void RoundTrips::measure(const Context& context, const lease::LeaderLease& leade
   }
 }
 
-bool RoundTrips::Lowest::allows_short_lease(const lease::Times& times) const {
-  return round_trip_with_margin(std::min(previous, current)) <= times.shortened().round_trip_max();
-}
-
-bool RoundTrips::is_measured(const Context& context, NodeId member,
-                             const lease::Times& times) const {
-  const auto found = lowest_.find(member);
-  if (found == lowest_.end()) return false;
-  const Lowest& lowest = found->second;
-  const Instant window_start = lowest.window_end - context.timeouts.round_trip_window;
-  return lowest.allows_short_lease(times) || lowest.previous != kUnknown ||
-         context.now - window_start >= context.timeouts.election_max;
-}
-
 Duration RoundTrips::lowest_of(NodeId member) const {
   const auto found = lowest_.find(member);
   return found == lowest_.end() ? kUnknown
                                 : std::min(found->second.previous, found->second.current);
-}
-
-bool RoundTrips::allow_short_lease(const lease::Times& times) const {
-  return std::ranges::all_of(
-      lowest_, [&](const auto& entry) { return entry.second.allows_short_lease(times); });
 }
 
 std::optional<Duration> RoundTrips::majority_round_trip_below(const consensus::Replica& replica,

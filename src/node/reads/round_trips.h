@@ -25,13 +25,8 @@ class RoundTrips {
 
   // Call it with each heartbeat.
   void measure(const Context& context, const lease::LeaderLease& leader);
-  // One fast round trip proves that a link is fast. Slow round trips count only if they persist,
-  // because the member may just be busy.
-  bool is_measured(const Context& context, NodeId member, const lease::Times& times) const;
   // Duration::max() if it is not measured.
   Duration lowest_of(NodeId member) const;
-  // Whether the short lease suits all measured links, with a margin.
-  bool allow_short_lease(const lease::Times& times) const;
   // Tells all members of the slowest working link to a member that wants a lease, if it has long
   // been slower than `limit`.
   void report_slowest(const Context& context, const lease::LeaderLease& leader, Duration limit);
@@ -56,8 +51,6 @@ class RoundTrips {
     Duration current = kUnknown;
     Instant window_end{};
     bool is_reachable = true;
-
-    bool allows_short_lease(const lease::Times& times) const;
   };
 
   // The round trip that a majority needs, if that of `member` is clearly longer.

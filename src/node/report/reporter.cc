@@ -247,6 +247,8 @@ NodeStatus Reporter::figures(Instant now) const {
     }
     if (status.waiting_for.empty())
       status.waiting_for = "the leader to register this node's restart";
+  } else if (node_.awaits_raise()) {
+    status.waiting_for = level_.what_raise_waits_for();
   } else {
     status.state = NodeState::kOk;
     status.waiting_for = node_.round_trips().advice(now, node_.replica(), node_.leases().times());
@@ -255,7 +257,7 @@ NodeStatus Reporter::figures(Instant now) const {
     }
   }
   // Unlike a voter between two leaders, it refuses commands, so health checks must fail.
-  if (status.state == NodeState::kJoining && !node_.is_described()) {
+  if (status.state == NodeState::kJoining && !node_.may_serve()) {
     status.role = NodeRole::kJoining;
   }
   availability_.report(now, status);
