@@ -18,7 +18,6 @@ size_t update_bytes(std::string_view name) {
 void SubscriberCount::add(TopicView topic, uint64_t more) {
   if (more == 0) return;
   add_to(totals_[static_cast<size_t>(topic.kind)], topic, more);
-  if (buckets_) buckets_->add(topic, more);
   const size_t topics_before = own_.size();
   add_to(own_, topic, more);
   own_bytes_ += (own_.size() - topics_before) * update_bytes(topic.name);  // wraps for a removal
@@ -66,7 +65,6 @@ void SubscriberCount::apply(NodeId member, const CountUpdate& update) {
   Member& theirs = members_[member];
   if (update.from != theirs.position) return;
   theirs.position = update.to;
-  theirs.buckets.reset();
   for (const auto& [topic, count] : update.counts) set(theirs, view_of(topic), count);
   if (!update.begins_transfer && !update.from.next) return;
 
@@ -91,42 +89,20 @@ CountPosition SubscriberCount::position(NodeId member) const {
 }
 
 void SubscriberCount::forget(NodeId member) {
-  Member& theirs = members_[member];
-  theirs.position = {};
-  theirs.buckets.reset();
+  members_[member].position = {};
 }
 
 bool SubscriberCount::remove_forgotten() {
   size_t left = kRemovalsPerStep;
   for (auto at = members_.begin(); at != members_.end();) {
     Member& theirs = at->second;
-    const bool is_forgotten = theirs.position.change == 0 && !theirs.buckets;
+    const bool is_forgotten = theirs.position.change == 0;
     for (; is_forgotten && left > 0 && !theirs.counts.empty(); --left) {
       set(theirs, view_of(theirs.counts.begin()->first), 0);
     }
     at = is_forgotten && theirs.counts.empty() ? members_.erase(at) : std::next(at);
   }
   return left == 0;
-}
-
-// ---- below level 4 ----
-
-void SubscriberCount::use_buckets(bool uses) {
-  buckets_.reset();
-  if (!uses) return;
-  buckets_.emplace();
-  for (const auto& [topic, count] : own_) buckets_->add(view_of(topic), count);
-}
-
-uint64_t SubscriberCount::apply(NodeId member, const BucketCounts::News& news) {
-  Member& theirs = members_[member];
-  if (!theirs.buckets) {
-    // The member has moved to level 4, or its forgotten counts are still being removed.
-    if (theirs.position.change != 0 || !theirs.counts.empty()) return 0;
-    theirs.buckets.emplace();
-  }
-  theirs.buckets->apply(news, [&](TopicView topic, uint64_t count) { set(theirs, topic, count); });
-  return theirs.buckets->last();
 }
 
 }  // namespace ram::channels

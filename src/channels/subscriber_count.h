@@ -19,7 +19,6 @@
 #include <optional>
 
 #include "base/ids.h"
-#include "channels/bucket_counts.h"
 #include "channels/topic.h"
 
 namespace ram::channels {
@@ -53,8 +52,8 @@ class SubscriberCount {
   // `more` is as for add_to().
   void add(TopicView topic, uint64_t more);
   // The number of the latest change; 0: nobody has ever subscribed.
-  uint64_t last() const { return buckets_ ? buckets_->last() : last_; }
-  // About `bytes_max` of changes, and as much of a transfer. Requires: last() > 0, and no buckets.
+  uint64_t last() const { return last_; }
+  // About `bytes_max` of changes, and as much of a transfer. Requires: last() > 0.
   CountUpdate update(const CountPosition& from, size_t bytes_max) const;
 
   // ---- another member's counts ----
@@ -66,20 +65,10 @@ class SubscriberCount {
   // Takes one step. True: there may be more to remove.
   bool remove_forgotten();
 
-  // ---- below level 4 ----
-
-  // While they are in use, last() has the numbers of the buckets.
-  void use_buckets(bool uses);
-  // Requires: they are in use.
-  const BucketCounts& buckets() const { return *buckets_; }
-  // Returns the number up to which this node has the member's buckets.
-  uint64_t apply(NodeId member, const BucketCounts::News& news);
-
  private:
   struct Member {
     Counts counts;
     CountPosition position;
-    std::optional<BucketCounts> buckets;  // the same counts, if they came in that form
   };
 
   // `topic` may be a view of the entry that this removes.
@@ -93,7 +82,6 @@ class SubscriberCount {
   uint64_t last_ = 0;
   size_t own_bytes_ = 0;
   size_t log_bytes_ = 0;
-  std::optional<BucketCounts> buckets_;
 };
 
 }  // namespace ram::channels

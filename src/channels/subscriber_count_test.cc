@@ -115,22 +115,5 @@ TEST_F(CountUpdates, LossRepeatsAndReorderingEndEqual) {
   catch_up();
 }
 
-TEST_F(CountUpdates, BucketsCountUntilATransferReplacesThem) {
-  set_many("room:", 50, 1);
-  sender_.use_buckets(true);
-  const BucketCounts::News news = sender_.buckets().news(0, SIZE_MAX);
-  EXPECT_EQ(receiver_.apply(kSender, news), sender_.last());
-  EXPECT_FALSE(receiver_.remove_forgotten());
-  EXPECT_EQ(all_of(receiver_), all_of(sender_));
-
-  set("room:9", 0);
-  sender_.use_buckets(false);
-  receiver_.apply(kSender, next());
-  EXPECT_EQ(channels(), 50U);
-  catch_up();
-  receiver_.apply(kSender, news);
-  EXPECT_EQ(channels(), 49U) << "late buckets count";
-}
-
 }  // namespace
 }  // namespace ram::channels

@@ -46,6 +46,9 @@ concept Handles = requires(Part part, Peer from, Heading heading, Message messag
   part.on_message(Instant(), from, heading, message);
 };
 
+template <class Message>
+constexpr bool kIsRetired = std::is_same_v<Message, Retired<Message::kKind>>;
+
 }  // namespace
 
 // Each kind of message belongs to the one part that has an overload of on_message() for it.
@@ -100,7 +103,7 @@ void NodeCore::route(Instant now, const Peer& from, const Heading& heading, Mess
     if (!membership_.departure().closed()) forwarding_.on_message(now, from, heading, message);
   } else if constexpr (Handles<Reporter, Message>) {
     reporter_.on_message(now, from, heading, message);
-  } else if constexpr (!std::is_same_v<Message, Deferral>) {  // which only older versions need
+  } else if constexpr (!kIsRetired<Message> && !std::is_same_v<Message, Deferral>) {
     on_message(now, from, heading, std::forward<Message>(message));
   }
 }

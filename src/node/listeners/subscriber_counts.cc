@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/level.h"
 #include "base/limits.h"
 
 namespace ram::node {
@@ -30,7 +29,6 @@ void SubscriberCounts::beat(Instant now) {
     return !counts;
   });
   std::erase_if(receivers_, [&](const auto& each) { return members.find(each.first) == nullptr; });
-  follow_level();
   release(now);
   send(now, /*even_if_unchanged=*/++beats_ % kQuietBeatsMax == 0);
 }
@@ -41,11 +39,8 @@ void SubscriberCounts::turn(Instant now) {
     node_.wake_if(has_forgotten_);
   }
   if (!audience_.has_waiters()) return;
-  follow_level();
   std::vector<std::function<void()>> done = audience_.take_waiters();
-  // Members at level 0 count only their own subscribers.
-  const uint64_t change = node_.machine().level() == kLevelZero ? 0 : audience_.counts()->last();
-  waiters_.push_back({change, now, std::move(done)});
+  waiters_.push_back({audience_.counts()->last(), now, std::move(done)});
   send(now, /*even_if_unchanged=*/false);
   release(now);
 }
@@ -61,29 +56,12 @@ void SubscriberCounts::stop_counting(NodeId member) {
   has_forgotten_ = true;
 }
 
-// The two forms number their changes differently.
-void SubscriberCounts::follow_level() {
-  if (uses_buckets_ == (node_.machine().level() < kLevelFour)) return;
-  uses_buckets_ = !uses_buckets_;
-  audience_.counts()->use_buckets(uses_buckets_);
-  receivers_.clear();
-  for (Waiters& waiters : waiters_) waiters.change = audience_.counts()->last();
-}
-
 // ---- sending ----
 
 void SubscriberCounts::send(Instant now, bool even_if_unchanged) {
-  const uint64_t last = audience_.counts()->last();
-  if (last == 0 || node_.machine().level() == kLevelZero) return;
-  Subscribers buckets;
-  if (uses_buckets_) {
-    if (last == broadcast_ && waiters_.empty() && !even_if_unchanged) return;
-    buckets = buckets_after(std::exchange(broadcast_, last));
-  }
+  if (audience_.counts()->last() == 0) return;
   for (const consensus::Server& server : node_.replica().latest().servers) {
-    if (server.id == node_.id()) continue;
-    uses_buckets_ ? node_.peers().post_to(server.id, buckets)
-                  : send_update(now, server.id, even_if_unchanged);
+    if (server.id != node_.id()) send_update(now, server.id, even_if_unchanged);
   }
 }
 
@@ -145,30 +123,6 @@ void SubscriberCounts::on_message(Instant now, const Peer& from, const Heading& 
   }
   const SubscriberAck ack{m.question, audience_.counts()->position(from.id)};
   node_.peers().post_to(from.id, ack);
-}
-
-// ---- below level 4 ----
-
-Subscribers SubscriberCounts::buckets_after(uint64_t after) const {
-  Subscribers message{audience_.counts()->buckets().news(after, kHeadcountBytes)};
-  if (!waiters_.empty()) ++message.news.last;
-  return message;
-}
-
-void SubscriberCounts::on_message(Instant now, const Peer& from, const Heading& heading,
-                                  const Subscribers& m) {
-  if (!node_.accepts_from_member(from, heading)) return;
-  heard_[from.id] = now;
-  const uint64_t heard = audience_.counts()->apply(from.id, m.news);
-  if (heard < m.news.last) node_.peers().post_to(from.id, SubscribersQuestion{heard});
-}
-
-void SubscriberCounts::on_message(Instant now, const Peer& from, const Heading& heading,
-                                  const SubscribersQuestion& m) {
-  if (!node_.accepts_from_member(from, heading) || !uses_buckets_) return;
-  receivers_[from.id] = {.position = {m.after}, .answered = now};
-  release(now);
-  if (m.after < audience_.counts()->last()) node_.peers().post_to(from.id, buckets_after(m.after));
 }
 
 }  // namespace ram::node

@@ -4,10 +4,6 @@
 // One update is in flight to each member. Its acknowledgement says what the member has, and so what
 // to send next. Changes go out with the next heartbeat, or at once if a subscriber waits for them.
 //
-// Below level 4, buckets are broadcast instead, and a member asks for the changes that it lacks.
-// That request serves as the acknowledgement. To trigger it while a subscriber waits, the sender
-// claims one more change than it has.
-//
 // Loop thread only.
 #pragma once
 
@@ -43,10 +39,6 @@ class SubscriberCounts {
 
   void on_message(Instant now, const Peer& from, const Heading& heading, const SubscriberUpdate& m);
   void on_message(Instant now, const Peer& from, const Heading& heading, const SubscriberAck& m);
-  // Below level 4.
-  void on_message(Instant now, const Peer& from, const Heading& heading, const Subscribers& m);
-  void on_message(Instant now, const Peer& from, const Heading& heading,
-                  const SubscribersQuestion& m);
 
  private:
   struct Waiters {
@@ -63,10 +55,8 @@ class SubscriberCounts {
   };
 
   void stop_counting(NodeId member);
-  void follow_level();
   void send(Instant now, bool even_if_unchanged);
   void send_update(Instant now, NodeId member, bool even_if_unchanged);
-  Subscribers buckets_after(uint64_t after) const;
   void release(Instant now);
 
   LocalNode& node_;
@@ -77,8 +67,6 @@ class SubscriberCounts {
   bool has_forgotten_ = false;  // counts that are still to be removed
   std::map<NodeId, Receiver> receivers_;
   std::deque<Waiters> waiters_;  // oldest first
-  bool uses_buckets_ = false;
-  uint64_t broadcast_ = 0;  // the last change of the buckets that all members were sent
 };
 
 }  // namespace ram::node

@@ -29,10 +29,9 @@ bool is_one_of_kinds(const PeerMessage& message) {
 // those. A FenceRequest vouches only for the term of its addressee (R8.3). Any other message that
 // reaches a later incarnation is merely late.
 bool is_for_one_incarnation(const PeerMessage& message) {
-  return is_one_of_kinds<FenceRequest, FenceAnswer, ReservationGrant, SubscribersQuestion,
-                         SubscriberAck, AdminRefusal, Standing, StatePiece, StateRefusal,
-                         StateComing, RecoveryAnswer, SurvivorReport, RecoveryRequest,
-                         RecoveryResult, Deferral, MayGo>(message);
+  return is_one_of_kinds<FenceRequest, FenceAnswer, ReservationGrant, SubscriberAck, AdminRefusal,
+                         Standing, StatePiece, StateRefusal, StateComing, RecoveryAnswer,
+                         SurvivorReport, RecoveryRequest, RecoveryResult, Deferral, MayGo>(message);
 }
 
 LeaderNews* leader_news_in(PeerMessage& message) {

@@ -16,8 +16,6 @@
 namespace ram::node {
 namespace {
 
-using channels::BucketCounts;
-
 constexpr uint8_t kVersionWithIncarnations = kWireVersion | 0x80U;
 
 // Adds the fields that can end a frame. Payloads are shared with the frame, not copied.
@@ -319,18 +317,6 @@ void fields(auto io, Is<StableOnceTold> auto& m) {
   io(m.term, m.stable);
 }
 
-void fields(auto io, Is<Subscribers> auto& m) {
-  io(m.news.after, m.news.up_to, m.news.last);
-  io.list(m.news.buckets, BucketCounts::kBuckets, [&](auto& bucket) {
-    io.number(bucket.first, BucketCounts::kBuckets - 1);
-    io.custom(bucket.second, write_counts, read_counts);
-  });
-}
-
-void fields(auto io, Is<SubscribersQuestion> auto& m) {
-  io(m.after);
-}
-
 void fields(auto io, Is<Deferral> auto& m) {
   io(m.last_term, m.last);
 }
@@ -528,6 +514,11 @@ void fields(auto io, Is<OptionsNote> auto& m) {
 
 void fields(auto io, Is<IdleNote> auto& m) {
   io(m.wanted);
+}
+
+template <uint8_t kNumber>
+void fields(auto io, const Retired<kNumber>& /*m*/) {
+  io.check(false);
 }
 
 // ---- the frame ----

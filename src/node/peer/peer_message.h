@@ -354,19 +354,6 @@ struct StableOnceTold {
   LogIndex stable;
 };
 
-// How many subscribe to what at the sender, of what changed after `after`; with heartbeats, while
-// there are any. Below level 4 (channels/bucket_counts.h).
-struct Subscribers {
-  static constexpr uint8_t kKind = 30;
-  channels::BucketCounts::News news;
-};
-
-// What comes after that?
-struct SubscribersQuestion {
-  static constexpr uint8_t kKind = 31;
-  uint64_t after = 0;
-};
-
 // Of all whom this survivor asked, the receiver has the most, and more than this: it is for the
 // receiver to go on alone. Only versions before 0.3.0 need it.
 struct Deferral {
@@ -569,13 +556,19 @@ struct IdleNote {
   LogIndex wanted;  // a probe waits for this entry; 0: none does
 };
 
+// A kind that no node sends at level 5. It keeps its number, and is dropped like an unknown kind.
+template <uint8_t kNumber>
+struct Retired {
+  static constexpr uint8_t kKind = kNumber;
+};
+
 // In the order of their kinds.
 using PeerMessage = std::variant<
     RaftMessage, Ping, Pong, RecordForward, FenceRequest, FenceAnswer, Standing, FoundingNote,
     JoinRequest, JoinAnswer, StateRequest, StatePiece, StateRefusal, CopiesRequest, CopiesAnswer,
     MembershipQuery, Removed, AdminRequest, AdminRefusal, Relay, RecoveryQuestion, RecoveryAnswer,
     Refounded, TransferReport, Pace, StateComing, ClusterTime, OwnOrder, StableOnceTold,
-    Subscribers, SubscribersQuestion, Deferral, SurvivorReport, RecoveryRequest, RecoveryResult,
+    Retired<30>, Retired<31>, Deferral, SurvivorReport, RecoveryRequest, RecoveryResult,
     StatusReport, ReservationRequest, ReservationGrant, ReservationRelease, ReservationRenewal,
     DescriptionRequest, CrashNotice, SlowLink, ProgressQuery, ProgressAnswer, ImpairmentReport,
     RelayLoss, KeyTouches, IncarnationRefused, MemberAddresses, SyncQuery, DiskReport, ShardHint,
