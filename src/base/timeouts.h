@@ -104,8 +104,6 @@ struct Timeouts {
   Duration report_interval = 4 * heartbeat;
   // Unchanged subscriber counts are repeated every 8 heartbeats. They expire after three repeats.
   Duration subscriber_counts_lifetime = 24 * heartbeat;
-  // A member's report that it has its own key order expires unless it is repeated.
-  Duration key_order_report_lifetime = 2 * failover_after;
   // A bootstrap counts an address as dead after this long, and a restart goes on without it.
   Duration dead_address = patience(std::chrono::seconds(5));
   // Another shard counts as silent after this long without its hint, which allows for its election.

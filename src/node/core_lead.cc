@@ -126,7 +126,6 @@ void NodeCore::beat_as_replica(Instant now) {
   admin_.ask_leader(now);
   const bool leads = node_.leads() && node_.leader_watch().led();
   for (const NodeId rerouted : node_.peers().beat(now, leads)) resend_to(now, rerouted);
-  level_.report_key_order(now);
   subscriber_counts_.beat(now);
 }
 

@@ -79,8 +79,6 @@ void NodeCore::route(Instant now, const Peer& from, const Heading& heading, Mess
     usage_sharing_.on_message(now, from, heading, message);
   } else if constexpr (Handles<SubscriberCounts, Message>) {
     subscriber_counts_.on_message(now, from, heading, message);
-  } else if constexpr (Handles<ClusterLevel, Message>) {
-    level_.on_message(now, from, heading, message);
   } else if constexpr (Handles<Administration, Message>) {
     admin_.on_message(now, from, heading, message);
   } else if constexpr (Handles<QuorumRecovery, Message>) {

@@ -76,19 +76,6 @@ void ClusterLevel::raise_to(Instant now, Level level) {
   submit_(now, record);
 }
 
-// ---- key order: a node adopts the cluster's order at its next start ----
-
-void ClusterLevel::on_message(Instant now, const Peer& from, const Heading& heading,
-                              const OwnOrder& told) {
-  if (node_.accepts(heading)) key_orders_.hear(node_.context(now), from.id, told);
-}
-
-// Only the leader knows this about other members.
-bool ClusterLevel::has_own_order(NodeId member) const {
-  if (member != node_.id()) return key_orders_.has_own(member);
-  return node_.machine().level() != kLevelZero && !node_.machine().has_order();
-}
-
 // Raises the level at once, at an operator's request. Returns the reason for a refusal, or an empty
 // string if the work has begun. Requires: this node is the leader.
 std::string ClusterLevel::raise(Instant now) {

@@ -10,7 +10,6 @@
 #include <utility>
 
 #include "node/local_node.h"
-#include "node/membership/key_order_reports.h"
 #include "node/membership/level_watch.h"
 #include "node/membership/membership.h"
 
@@ -40,14 +39,6 @@ class ClusterLevel {
   void watch_level(Instant now);
   std::string raise(Instant now);
 
-  // Whether `member` still hashes keys with its own seed, and not the cluster's.
-  bool has_own_order(NodeId member) const;
-  // With each heartbeat.
-  void report_key_order(Instant now) {
-    key_orders_.beat(node_.context(now), has_own_order(node_.id()));
-  }
-  void on_message(Instant now, const Peer& from, const Heading& heading, const OwnOrder& told);
-
  private:
   void raise_to(Instant now, Level level);
 
@@ -55,7 +46,6 @@ class ClusterLevel {
   const Membership& membership_;
   const Submit submit_;
   LevelWatch level_watch_;
-  KeyOrderReports key_orders_;
 };
 
 }  // namespace ram::node

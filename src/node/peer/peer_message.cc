@@ -309,10 +309,6 @@ void fields(auto io, Is<ClusterTime> auto& m) {
   io.fixed(m.time);
 }
 
-void fields(auto io, Is<OwnOrder> auto& m) {
-  io(m.term);
-}
-
 void fields(auto io, Is<StableOnceTold> auto& m) {
   io(m.term, m.stable);
 }

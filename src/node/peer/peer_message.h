@@ -339,13 +339,6 @@ struct ClusterTime {
   ElapsedMs time{};
 };
 
-// To the leader, with heartbeats: the sender's keys are not in the cluster's order, as it has not
-// started since there was one.
-struct OwnOrder {
-  static constexpr uint8_t kKind = 28;
-  Term term;
-};
-
 // From who waits for a state while there is no leader: what one told to be stable, in the sender's
 // term or before.
 struct StableOnceTold {
@@ -567,7 +560,7 @@ using PeerMessage = std::variant<
     RaftMessage, Ping, Pong, RecordForward, FenceRequest, FenceAnswer, Standing, FoundingNote,
     JoinRequest, JoinAnswer, StateRequest, StatePiece, StateRefusal, CopiesRequest, CopiesAnswer,
     MembershipQuery, Removed, AdminRequest, AdminRefusal, Relay, RecoveryQuestion, RecoveryAnswer,
-    Refounded, TransferReport, Pace, StateComing, ClusterTime, OwnOrder, StableOnceTold,
+    Refounded, TransferReport, Pace, StateComing, ClusterTime, Retired<28>, StableOnceTold,
     Retired<30>, Retired<31>, Deferral, SurvivorReport, RecoveryRequest, RecoveryResult,
     StatusReport, ReservationRequest, ReservationGrant, ReservationRelease, ReservationRenewal,
     DescriptionRequest, CrashNotice, SlowLink, ProgressQuery, ProgressAnswer, ImpairmentReport,

@@ -116,7 +116,6 @@ std::vector<PeerMessage> all_kinds() {
           Pace{Term(3), 40, LogIndex(7)},
           StateComing{Nonce(5)},
           ClusterTime{Term(3), ElapsedMs(70'000)},
-          OwnOrder{Term(3)},
           StableOnceTold{Term(3), LogIndex(9)},
           Deferral{Term(3), LogIndex(9)},
           SurvivorReport{

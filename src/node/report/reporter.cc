@@ -542,7 +542,6 @@ std::vector<Member> Reporter::members(Instant now) const {
     member.since_ms =
         whole_milliseconds(now - view_.unreachable_since(server.id).value_or(
                                      state_times_.since(now, server.id, member.state)));
-    member.own_order = node_.machine().level() == kLevelZero || level_.has_own_order(server.id);
     member.recently_reserved_ms = whole_milliseconds(grants_.recently_held_by(now, server.id));
     if (server.id == node_.id()) {
       member.lease_reason = why_no_lease(now);

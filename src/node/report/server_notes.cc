@@ -92,16 +92,9 @@ void Reporter::add_server_notes(Instant now, const NodeStatus& status,
                          " leaders were lost in a quarter of an hour",
                      "look for crashes in the logs, and check the CPUs and the network"});
   }
-  // Next to these codes, `ram status --allow-full` of ram 0.5 treats an unknown code as a fault,
-  // which would stop the upgrade.
-  const bool may_fail_gate =
-      status.memory_full || std::ranges::count(found, HealthCode::kNotDurable, &Finding::code) > 0;
-  if (!status.level_waits_for.empty() && !may_fail_gate) {
+  if (!status.level_waits_for.empty()) {
     found.push_back(
         {HealthCode::kUpgradePending, "the upgrade is not finalized", status.level_waits_for});
-  } else if (level_.has_own_order(node_.id())) {
-    found.push_back({HealthCode::kUpgradePending, "scans cannot move to or from this node",
-                     "restart it, to finish the upgrade"});
   }
   server_notes::find_low_memory(node_.slot().current(), memory_.policy(), status, found);
 
