@@ -102,8 +102,6 @@ struct CoreOptions {
   std::function<ServerStatus()> server_status;  // as in NodeOptions
   std::function<Duration()> cpu_time;           // of the core's thread; null: passes take none
   CoreLimits limits;
-  // For the simulator: like a version before 0.3.0, neither delegate a recovery nor accept one.
-  bool legacy_recovery = false;
   // For tests: lease times that no cluster parameter can produce. All nodes need the same.
   std::optional<lease::Times> lease_times;
   // The hash of the token of this process's watchdog; empty: it has none.

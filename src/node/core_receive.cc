@@ -101,7 +101,7 @@ void NodeCore::route(Instant now, const Peer& from, const Heading& heading, Mess
     if (!membership_.departure().closed()) forwarding_.on_message(now, from, heading, message);
   } else if constexpr (Handles<Reporter, Message>) {
     reporter_.on_message(now, from, heading, message);
-  } else if constexpr (!kIsRetired<Message> && !std::is_same_v<Message, Deferral>) {
+  } else if constexpr (!kIsRetired<Message>) {
     on_message(now, from, heading, std::forward<Message>(message));
   }
 }

@@ -30,8 +30,8 @@ bool is_one_of_kinds(const PeerMessage& message) {
 // reaches a later incarnation is merely late.
 bool is_for_one_incarnation(const PeerMessage& message) {
   return is_one_of_kinds<FenceRequest, FenceAnswer, ReservationGrant, SubscriberAck, AdminRefusal,
-                         Standing, StatePiece, StateRefusal, StateComing, RecoveryAnswer,
-                         SurvivorReport, RecoveryRequest, RecoveryResult, Deferral, MayGo>(message);
+                         Standing, StatePiece, StateRefusal, StateComing, SurvivorReport,
+                         RecoveryRequest, RecoveryResult, MayGo>(message);
 }
 
 LeaderNews* leader_news_in(PeerMessage& message) {

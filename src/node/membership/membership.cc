@@ -35,8 +35,7 @@ bool is_any_of(const PeerMessage& message) {
 // These kinds also go to nodes outside the sender's cluster.
 bool is_for_anybody(const PeerMessage& message) {
   return is_any_of<Standing, FoundingNote, JoinRequest, JoinAnswer, MembershipQuery, StateRequest,
-                   StatePiece, StateRefusal, StateComing, RecoveryQuestion, Refounded, Deferral>(
-      message);
+                   StatePiece, StateRefusal, StateComing, RecoveryQuestion, Refounded>(message);
 }
 
 }  // namespace

@@ -128,10 +128,8 @@ void QuorumRecovery::stop() {
 }
 
 void QuorumRecovery::begin_recovery(Instant now, Recovery::Request request) {
-  const uint64_t wants_report =
-      node_.options().legacy_recovery ? 0 : RecoveryQuestion::kWantsReport;
-  recovery_.emplace(Nonce(node_.draw_random() >> 1 | wants_report), std::move(request), now,
-                    node_.timeouts());
+  recovery_.emplace(Nonce(node_.draw_random() >> 1 | RecoveryQuestion::kWantsReport),
+                    std::move(request), now, node_.timeouts());
   recovery_->add_addresses(node_.options().join);
   node_.wake();
   ask_survivors();
@@ -247,10 +245,6 @@ void QuorumRecovery::turn(Instant now) {
     case Kind::kWait:
       return;
     case Kind::kRefuse:
-      if (verdict.best) {
-        node_.peers().post(recovery_->survivors().at(verdict.best).address, verdict.best,
-                           Deferral{self.last_term, self.last});
-      }
       return end_recovery(verdict.refusal);
     case Kind::kDelegate:
       recovery_->delegate(verdict.best, self);
@@ -340,11 +334,6 @@ void QuorumRecovery::on_message(Instant now, const Peer& from, const Heading& he
     return;
   }
   // The answer names the sender's cluster, because the sender knows no other.
-  if ((question.nonce.value & RecoveryQuestion::kWantsReport) == 0 ||
-      node_.options().legacy_recovery) {
-    node_.peers().post_as(heading.cluster, from.address, from.id, answer);
-    return;
-  }
   const Nonce delegation = recovery_ && recovery_->delegate() ? recovery_->nonce() : Nonce();
   node_.peers().post_as(
       heading.cluster, from.address, from.id,
@@ -352,20 +341,10 @@ void QuorumRecovery::on_message(Instant now, const Peer& from, const Heading& he
                      known_addresses()});
 }
 
-void QuorumRecovery::hear_survivor(const Peer& from, Recovery::Survivor survivor) {
-  if (!recovery_ || from.id == node_.id()) return;
-  recovery_->on_answer(from.id, std::move(survivor));
-}
-
-void QuorumRecovery::on_message(Instant, const Peer& from, const Heading& heading,
-                                const RecoveryAnswer& answer) {
-  if (!node_.accepts(heading)) return;
-  hear_survivor(from, {from.address, {answer, "", false, Nonce(), {}}, /*legacy=*/true});
-}
-
 void QuorumRecovery::on_message(Instant, const Peer& from, const Heading& heading,
                                 const SurvivorReport& report) {
-  if (node_.accepts(heading)) hear_survivor(from, {from.address, report});
+  if (!node_.accepts(heading) || !recovery_ || from.id == node_.id()) return;
+  recovery_->on_answer(from.id, {from.address, report});
 }
 
 void QuorumRecovery::on_message(Instant now, const Peer& from, const Heading& heading,

@@ -42,8 +42,6 @@ class QuorumRecovery {
   void on_message(Instant now, const Peer& from, const Heading& heading,
                   const RecoveryQuestion& question);
   void on_message(Instant now, const Peer& from, const Heading& heading,
-                  const RecoveryAnswer& answer);
-  void on_message(Instant now, const Peer& from, const Heading& heading,
                   const SurvivorReport& report);
   void on_message(Instant now, const Peer& from, const Heading& heading,
                   const RecoveryRequest& request);
@@ -61,7 +59,6 @@ class QuorumRecovery {
   void begin_recovery(Instant now, Recovery::Request request);
   void end_recovery(Result<std::string> result);
   void ask_survivors();
-  void hear_survivor(const Peer& from, Recovery::Survivor survivor);
   void continue_alone(Instant now, const Recovery::Self& self);
   void report_recovery();
   void tell_refounded(Instant now, const Peer& to, ClusterId ancestor);

@@ -15,8 +15,8 @@ using consensus::Server;
 
 namespace {
 
-Recovery::Verdict refuse_recovery(std::string why, NodeId best = {}) {
-  return {Recovery::Verdict::Kind::kRefuse, Status::invalid(std::move(why)), best};
+Recovery::Verdict refuse_recovery(std::string why) {
+  return {Recovery::Verdict::Kind::kRefuse, Status::invalid(std::move(why)), NodeId()};
 }
 
 Recovery::Verdict already_recovering(const std::string& name) {
@@ -54,9 +54,7 @@ std::string Recovery::name_of(NodeId id, const Self& self) const {
     if (const auto description = decode_description(server->description)) return description->name;
   }
   const auto known = survivors_.find(id);
-  if (known == survivors_.end()) return "a member";
-  const Survivor& survivor = known->second;
-  return survivor.legacy ? "the node at " + survivor.address : survivor.report.name;
+  return known == survivors_.end() ? "a member" : known->second.report.name;
 }
 
 std::string Recovery::missing(const Self& self, bool only_with_disk) const {
@@ -79,14 +77,13 @@ std::string Recovery::missing(const Self& self, bool only_with_disk) const {
 // ---- the decision ----
 
 // Logs compare as in a Raft election. Among equal logs, a node that is not about to exit wins, then
-// this node, then one that takes a delegation, then the lowest id.
+// this node, then the lowest id.
 NodeId Recovery::best(const Self& self) const {
   NodeId best = self.id;
-  auto best_rank = std::tuple(self.last_term, self.last, !self.leaving, true);
+  auto best_rank = std::tuple(self.last_term, self.last, !self.leaving);
   for (const auto& [id, survivor] : survivors_) {
     const SurvivorReport& report = survivor.report;
-    const auto rank =
-        std::tuple(report.answer.last_term, report.answer.last, !report.leaving, !survivor.legacy);
+    const auto rank = std::tuple(report.answer.last_term, report.answer.last, !report.leaving);
     if (rank <= best_rank) continue;
     best_rank = rank;
     best = id;
@@ -153,33 +150,21 @@ Recovery::Verdict Recovery::decide(Instant now, const Self& self) const {
                            " has the most data, but it is leaving and about to exit; save its data "
                            "with `ram dump --stale`, and recover after it has exited");
   }
-  return id == self.id ? decide_as_best(now, self) : defer_to(id, self);
+  return id == self.id ? decide_as_best(self) : defer_to(id, self);
 }
 
 Recovery::Verdict Recovery::defer_to(NodeId id, const Self& self) const {
-  const Survivor& best = survivors_.at(id);
-  if (best.legacy) {
-    return refuse_recovery(
-        has_more(id, self) +
-            ", and runs a version before 0.3.0; recover there. If it answers that it was no member "
-            "or was about to be removed, save its data with `ram dump --stale`, stop it, and "
-            "recover here again",
-        id);
-  }
-  if (best.report.answer.recovering) return already_recovering(name_of(id, self));
+  if (survivors_.at(id).report.answer.recovering) return already_recovering(name_of(id, self));
   return {Verdict::Kind::kDelegate, Status(), id};
 }
 
-Recovery::Verdict Recovery::decide_as_best(Instant now, const Self& self) const {
-  NodeId undecided;
+Recovery::Verdict Recovery::decide_as_best(const Self& self) const {
   for (const auto& [id, survivor] : survivors_) {
     const RecoveryAnswer& answer = survivor.report.answer;
     if (!answer.recovering) continue;
     if (answer.last_term == self.last_term && answer.last == self.last && id < self.id) {
       return already_recovering(name_of(id, self));
     }
-    // An older version asks only the members that it knows, so it may continue without seeing us.
-    if (survivor.legacy) undecided = id;
   }
   size_t voters = 0;
   for (const Server& server : self.members.servers) {
@@ -192,7 +177,6 @@ Recovery::Verdict Recovery::decide_as_best(Instant now, const Self& self) const 
         " voters are reachable, which is a majority: they elect a leader by themselves");
   }
   if (!request_.others_are_dead) return refuse_recovery(what_is_at_stake(self));
-  if (undecided) return now < deadline_ ? Verdict() : already_recovering(name_of(undecided, self));
   return {Verdict::Kind::kContinue, Status(), NodeId()};
 }
 

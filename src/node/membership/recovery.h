@@ -56,8 +56,6 @@ class Recovery {
   struct Survivor {
     std::string address;
     SurvivorReport report;
-    // It runs a version before 0.3.0: only `report.answer` is known, and it takes no delegation.
-    bool legacy = false;
 
     // A node that has dropped its data reports an empty log.
     bool stays_with_data() const { return !report.leaving && report.answer.last; }
@@ -67,7 +65,7 @@ class Recovery {
     enum class Kind : uint8_t { kWait, kRefuse, kDelegate, kContinue };
     Kind kind = Kind::kWait;
     Status refusal;  // of kRefuse
-    NodeId best;     // the survivor that has more than this node, if that decided the verdict
+    NodeId best;     // of kDelegate: the survivor that has more than this node
   };
 
   Recovery(Nonce nonce, Request request, Instant now, const Timeouts& timeouts);
@@ -108,7 +106,7 @@ class Recovery {
   NodeId best(const Self& self) const;
   std::optional<std::string> why_not_lost(const Self& self) const;
   Verdict defer_to(NodeId id, const Self& self) const;
-  Verdict decide_as_best(Instant now, const Self& self) const;
+  Verdict decide_as_best(const Self& self) const;
   std::string what_is_at_stake(const Self& self) const;
 
   const Nonce nonce_;

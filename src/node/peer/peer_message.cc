@@ -313,10 +313,6 @@ void fields(auto io, Is<StableOnceTold> auto& m) {
   io(m.term, m.stable);
 }
 
-void fields(auto io, Is<Deferral> auto& m) {
-  io(m.last_term, m.last);
-}
-
 void fields(auto io, Is<SurvivorReport> auto& m) {
   fields(io, m.answer);
   io.text(m.name, kNodeNameBytesMax);

@@ -280,16 +280,14 @@ struct Relay {
 // receiver has.
 struct RecoveryQuestion {
   static constexpr uint8_t kKind = 21;
-  // A bit of the nonce: the sender reads kinds 33 to 35. Versions before 0.3.0 never set it, and
-  // echo it like any other bit.
+  // Set in every nonce. Without it, ram 0.9.0 answers with kind 22.
   static constexpr uint64_t kWantsReport = uint64_t{1} << 63;
   Nonce nonce;
 };
 
-// `quorum`: a leader is there. `recovered`: this node is of the cluster that goes on from the
-// asker's. `recovering`: this node is about to go on alone.
+// A part of kind 33. `quorum`: a leader is there. `recovered`: this node is of the cluster that
+// goes on from the asker's. `recovering`: this node is about to go on alone.
 struct RecoveryAnswer {
-  static constexpr uint8_t kKind = 22;
   Nonce nonce;
   bool quorum = false;
   bool recovered = false;
@@ -347,19 +345,10 @@ struct StableOnceTold {
   LogIndex stable;
 };
 
-// Of all whom this survivor asked, the receiver has the most, and more than this: it is for the
-// receiver to go on alone. Only versions before 0.3.0 need it.
-struct Deferral {
-  static constexpr uint8_t kKind = 32;
-  Term last_term;
-  LogIndex last;
-  bool operator==(const Deferral&) const = default;
-};
-
 // The most nodes that a recovery takes into account: the members, and as many others.
 inline constexpr size_t kSurvivorsMax = 2 * kMembersMax;
 
-// Answers a question that has kWantsReport, in place of kind 22. `delegation`: the nonce of the
+// Answers kind 21. `delegation`: the nonce of the
 // kind 34 whose result the sender waits for, or 0. `addresses`: the other nodes that it knows.
 struct SurvivorReport {
   static constexpr uint8_t kKind = 33;
@@ -556,18 +545,19 @@ struct Retired {
 };
 
 // In the order of their kinds.
-using PeerMessage = std::variant<
-    RaftMessage, Ping, Pong, RecordForward, FenceRequest, FenceAnswer, Standing, FoundingNote,
-    JoinRequest, JoinAnswer, StateRequest, StatePiece, StateRefusal, CopiesRequest, CopiesAnswer,
-    MembershipQuery, Removed, AdminRequest, AdminRefusal, Relay, RecoveryQuestion, RecoveryAnswer,
-    Refounded, TransferReport, Pace, StateComing, ClusterTime, Retired<28>, StableOnceTold,
-    Retired<30>, Retired<31>, Deferral, SurvivorReport, RecoveryRequest, RecoveryResult,
-    StatusReport, ReservationRequest, ReservationGrant, ReservationRelease, ReservationRenewal,
-    DescriptionRequest, CrashNotice, SlowLink, ProgressQuery, ProgressAnswer, ImpairmentReport,
-    RelayLoss, KeyTouches, IncarnationRefused, MemberAddresses, SyncQuery, DiskReport, ShardHint,
-    SplitQuestion, SplitAnswer, ShardProbe, ShardProbeAnswer, ShardPublish, StableDemand,
-    ResourceReport, ShardCallMessage, SubscriberUpdate, SubscriberAck, DataDropped, MayGo,
-    OwnOptions, OptionsNote, IdleNote>;
+using PeerMessage =
+    std::variant<RaftMessage, Ping, Pong, RecordForward, FenceRequest, FenceAnswer, Standing,
+                 FoundingNote, JoinRequest, JoinAnswer, StateRequest, StatePiece, StateRefusal,
+                 CopiesRequest, CopiesAnswer, MembershipQuery, Removed, AdminRequest, AdminRefusal,
+                 Relay, RecoveryQuestion, Retired<22>, Refounded, TransferReport, Pace, StateComing,
+                 ClusterTime, Retired<28>, StableOnceTold, Retired<30>, Retired<31>, Retired<32>,
+                 SurvivorReport, RecoveryRequest, RecoveryResult, StatusReport, ReservationRequest,
+                 ReservationGrant, ReservationRelease, ReservationRenewal, DescriptionRequest,
+                 CrashNotice, SlowLink, ProgressQuery, ProgressAnswer, ImpairmentReport, RelayLoss,
+                 KeyTouches, IncarnationRefused, MemberAddresses, SyncQuery, DiskReport, ShardHint,
+                 SplitQuestion, SplitAnswer, ShardProbe, ShardProbeAnswer, ShardPublish,
+                 StableDemand, ResourceReport, ShardCallMessage, SubscriberUpdate, SubscriberAck,
+                 DataDropped, MayGo, OwnOptions, OptionsNote, IdleNote>;
 
 // What goes on which link: entries and records may be long, states are.
 Lane lane_of(const PeerMessage& message);

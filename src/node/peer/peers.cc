@@ -21,16 +21,6 @@ bool is_said_by_strangers(const PeerMessage& message) {
          std::holds_alternative<MembershipQuery>(message);
 }
 
-bool says_level_below_three(const PeerMessage& message) {
-  std::optional<MemberDescription> sender;
-  if (const auto* standing = std::get_if<Standing>(&message)) {
-    sender = decode_description(standing->description);
-  } else if (const auto* request = std::get_if<JoinRequest>(&message)) {
-    sender = decode_description(request->description);
-  }
-  return sender && sender->level < kLevelThree;
-}
-
 // Whether the standby `self` contacts the standby `other` in that turn (standby_rotation.h).
 bool is_in_turn(const consensus::Configuration& members, NodeId self, NodeId other, uint64_t turn) {
   const size_t ring = rotating_standbys(members);
@@ -75,7 +65,7 @@ void Peers::on_message(Instant now, const Peer& from, const PeerMessage& message
     if (answer->kind == JoinAnswer::Kind::kWait) told_to_wait_ = now;
   }
   if (replica_ == nullptr || !is_member(from.id)) {
-    note_stranger(now, from, message);
+    note_stranger(now, from);
     return;
   }
   heard_[from.id] = now;
@@ -85,13 +75,13 @@ void Peers::on_message(Instant now, const Peer& from, const PeerMessage& message
 // Records a sender outside this node's configuration: a candidate that a voter with an old
 // configuration must answer, a new leader, or a joiner. The table has room for as many senders as
 // there can be links, so other senders cannot displace one that was just heard.
-void Peers::note_stranger(Instant now, const Peer& from, const PeerMessage& message) {
+void Peers::note_stranger(Instant now, const Peer& from) {
   if (strangers_.size() >= kPeerLinksMax && !strangers_.contains(from.id)) {
     strangers_.erase(std::min_element(
         strangers_.begin(), strangers_.end(),
         [](const auto& a, const auto& b) { return a.second.heard < b.second.heard; }));
   }
-  strangers_[from.id] = {from.address, now, says_level_below_three(message)};
+  strangers_[from.id] = {from.address, now};
 }
 
 // Whether `message`, which arrived directly, proves that the direct link works. A leader needs its
@@ -242,12 +232,6 @@ void Peers::fit_to_destination(Heading& heading) const {
   const NodeId to = heading.destination;
   if (const NodeId heard = incarnations_.incarnation_of(to); heard != to) {
     heading.destination_incarnation = heard;
-    return;
-  }
-  // An older version cannot read incarnations, and is still to learn why it cannot join.
-  const auto stranger = strangers_.find(to);
-  if (stranger != strangers_.end() && stranger->second.is_below_level_three) {
-    heading = {heading.cluster, heading.sender(), to};
   }
 }
 

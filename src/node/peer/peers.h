@@ -126,7 +126,6 @@ class Peers {
   struct Stranger {
     std::string address;
     Instant heard;
-    bool is_below_level_three = false;
   };
   struct Carried {
     NodeId by;
@@ -150,7 +149,7 @@ class Peers {
 
   bool is_member(NodeId node) const { return replica_->latest().find(node) != nullptr; }
   const std::string& address_in(const consensus::Server& server) const;
-  void note_stranger(Instant now, const Peer& from, const PeerMessage& message);
+  void note_stranger(Instant now, const Peer& from);
   Heading heading_to(ClusterId cluster, NodeId to) const {
     Heading heading{cluster, self_, to, resumed_incarnation_, starts_};
     if (resumed_incarnation_ || !incarnations_.empty()) fit_to_destination(heading);
