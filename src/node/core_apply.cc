@@ -62,13 +62,12 @@ void NodeCore::report_use(Instant now) {
 }
 
 void NodeCore::send_messages(Instant now) {
-  const bool has_level_three = node_.machine().level() >= kLevelThree;
-  if (has_level_three && !node_.leads()) report_use(now);
+  if (!node_.leads()) report_use(now);
   ReadGate::barrier();
-  outbox_.send(node_.context(now),
-               {node_.stable(), leadership_.rounds.latest(), node_.leases(),
-                snapshots_.backpressure(), node_.options().limits.stable_delay_scale,
-                availability_.is_silent(), has_level_three, floor_.index()});
+  outbox_.send(
+      node_.context(now),
+      {node_.stable(), leadership_.rounds.latest(), node_.leases(), snapshots_.backpressure(),
+       node_.options().limits.stable_delay_scale, availability_.is_silent(), floor_.index()});
 }
 
 // Whether applying the stable entries may take long. Size alone does not tell: a short entry can

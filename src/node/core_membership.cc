@@ -105,7 +105,7 @@ void NodeCore::install_snapshot(Instant now) {
   node_.slot().replace(std::move(snapshot->store));
   if (node_.has_replica()) {
     ephemeral_.losses().on_snapshot(node_.slot(), revision_before);
-    if (node_.machine().level() >= kLevelTwo) silence_marks_.on_snapshot(node_.incarnation(), now);
+    silence_marks_.on_snapshot(node_.incarnation(), now);
     failover_.restart();
   }
   // Without a leader, entries beyond the token can have later terms: SnapshotTransfer::freeze().

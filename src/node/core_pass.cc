@@ -175,7 +175,7 @@ void NodeCore::apply_phase(Instant now) {
   node_.wake_if(own_.note_log(node_.applied(), node_.replica().last()));
   node_.wake_if(may_start_reservation());
   node_.slot().set_time(time_known());
-  if (node_.machine().level() >= kLevelTwo) node_.slot().check_expiry();
+  node_.slot().check_expiry();
   node_.freshness().look(now, node_.replica().last(), node_.applied(),
                          now < node_.leases().lease_end());
 
@@ -197,9 +197,7 @@ void NodeCore::answer_phase(Instant now) {
   replication_waits_.turn(node_.replica());
   disk_reports_.turn(now);
   subscriber_counts_.turn(now);
-  if (node_.leads() && node_.machine().level() >= kLevelFive) {
-    floor_.measure(node_.replica(), claimed_log(now));
-  }
+  if (node_.leads()) floor_.measure(node_.replica(), claimed_log(now));
   send_messages(now);
 
   node_.wake_if(snapshots_.give_out_states());

@@ -110,7 +110,7 @@ void NodeCore::send_own_records(Instant now) {
     const MemoryGate gate =
         memory_.gate(now, node_.replica().latest(), node_.slot().current(), node_.log());
     const CoreLimits& limits = node_.options().limits;
-    const bool trickles = window == 0 && has_writes && node_.machine().level() >= kLevelThree &&
+    const bool trickles = window == 0 && has_writes &&
                           own_.waiting_bytes() / own_.waiting() <= limits.trickle_bytes &&
                           own_.has_room(1) && snapshots_.backpressure().may_trickle(now);
     if (trickles) [[unlikely]] {
@@ -141,10 +141,9 @@ void NodeCore::send_own_records(Instant now) {
 }
 
 void NodeCore::evict_keys(Instant now, const OwnRecords::Send& carry) {
-  std::string eviction =
-      memory_.next_eviction(node_.slot().current(), {.waiting_bytes = own_.waiting_bytes(),
-                                                     .are_in_flight = own_.footprint().bound > 0,
-                                                     .level = node_.machine().level()});
+  std::string eviction = memory_.next_eviction(
+      node_.slot().current(),
+      {.waiting_bytes = own_.waiting_bytes(), .are_in_flight = own_.footprint().bound > 0});
   if (eviction.empty()) return;
   if (!log_admission_.admit_round(now, eviction)) return memory_.on_evicted(nullptr);
   const auto done = [this](const Status&, const value::Reply* reply) {

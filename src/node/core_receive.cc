@@ -166,9 +166,7 @@ void NodeCore::link_up(Instant now, const std::string& address) {
   }
   recovery_.on_link_up(now, address);
   availability_.on_link_up();
-  if (node_.has_replica() && node_.machine().level() >= kLevelThree) {
-    node_.peers().report_relay_losses(address);
-  }
+  if (node_.has_replica()) node_.peers().report_relay_losses(address);
   if (node_.has_replica() && !node_.leads() && node_.leader()) resend_if_affected(node_.leader());
 }
 
@@ -311,7 +309,7 @@ void NodeCore::on_message(Instant now, const Peer& from, const Heading& heading,
   if (!may_submit(forward.record.view(), origin)) return;
   const machine::RecordHeader header = machine::RecordReader(forward.record.view()).header();
   // A node that can send but not receive repeats its records for ever.
-  if (node_.machine().level() >= kLevelThree && is_copy(origin, header.last())) return;
+  if (is_copy(origin, header.last())) return;
   // A new owner counts on its write being heard (ephemeral/owner_lease.h).
   membership_.heard(now, from.id, origin);
   // Who packed it had applied what says so, which is in our log then.

@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "machine/record.h"
-#include "node/membership/levels.h"
 #include "node/node_core.h"
 #include "node/peer/member_description.h"
 
@@ -19,13 +18,9 @@ void NodeCore::reserve(Instant now, ReserveCall call) {
     call.done(status);
   } else if (membership_.departure().closed()) {
     call.done(Status::unavailable("this node is leaving the cluster"));
-  } else if (node_.machine().level() < kLevelTwo) {
-    call.done(Status::unavailable("a reservation needs " + first_version_of(kLevelTwo) +
-                                  " on all nodes"));
   } else {
     node_.wake();
-    own_reservations_.add(now, std::move(call), node_.timeouts(),
-                          /*may_be_long=*/node_.machine().level() >= kLevelThree);
+    own_reservations_.add(now, std::move(call), node_.timeouts());
   }
 }
 

@@ -93,7 +93,7 @@ void NodeCore::drop_data() {
 
 // Requires: this member has dropped its data.
 void NodeCore::beat_without_data(Instant now) {
-  if (node_.leader() && node_.machine().level() >= kLevelFive) {
+  if (node_.leader()) {
     node_.peers().post_to(node_.leader(), DataDropped{node_.replica().term()});
   }
   // Another follower may still be sending the snapshot, which an election could need.

@@ -67,7 +67,7 @@ milliseconds NodeCore::count_downtime() {
     may_have_ttls = true;
   }
   const WallMs stamp = stamps.last_write(node_.clock().wall());
-  if (!may_have_ttls || stamp <= WallMs(0) || node_.level_in_log() < kLevelThree) return {};
+  if (!may_have_ttls || stamp <= WallMs(0)) return {};
   const milliseconds gap(static_cast<int64_t>(node_.clock().wall()) - static_cast<int64_t>(stamp));
   const bool counts = node_.options().count_downtime;
   // Without --count-downtime, timestamps may be rare. Time that a leader has announced since the
@@ -85,15 +85,14 @@ milliseconds NodeCore::count_downtime() {
 // Members need a new leader's time for their first lease or read barrier, which can come before its
 // stamp is applied. Requires: --count-downtime, as do the next two.
 bool NodeCore::is_telling_downtime() const {
-  return node_.leads() && node_.applied_term() != node_.replica().term() &&
-         node_.machine().level() >= kLevelThree;
+  return node_.leads() && node_.applied_term() != node_.replica().term();
 }
 
 // While this holds, the node cannot tell which keys are overdue, and serves no reads. It ends with
 // a heartbeat, also if the leader lacks the option or cannot write its stamp.
 bool NodeCore::may_have_missed_downtime() const {
   const Term term = node_.replica().term();
-  if (cluster_clock_.told_in() >= term || node_.machine().level() < kLevelThree) return false;
+  if (cluster_clock_.told_in() >= term) return false;
   return node_.applied_term() < term || node_.slot().current().has_deadlines();
 }
 
@@ -112,8 +111,8 @@ ElapsedMs NodeCore::time_known() const {
   return std::max(node_.machine().elapsed(), cluster_clock_.told());
 }
 
-// Announces cluster time with each heartbeat, so that the next leader continues from it. Nodes of
-// level 0 would drop the message. Requires: this node leads.
+// Announces cluster time with each heartbeat, so that the next leader continues from it.
+// Requires: this node leads.
 void NodeCore::tell_time() {
   const bool tells_downtime = node_.options().count_downtime && is_telling_downtime();
   if (!node_.slot().current().has_deadlines() && !tells_downtime) return;
@@ -129,8 +128,7 @@ void NodeCore::tell_time() {
 // Requires: this node leads.
 void NodeCore::log_time(Instant now, milliseconds lag_max) {
   // A new leader stamps the downtime for keys that it has not yet applied, too.
-  const bool stamps_downtime = node_.options().count_downtime && lag_max.count() == 0 &&
-                               node_.machine().level() >= kLevelThree;
+  const bool stamps_downtime = node_.options().count_downtime && lag_max.count() == 0;
   if (!node_.slot().current().has_deadlines() && !stamps_downtime) return;
   if (membership_.is_handing_over()) return;
   const int64_t lag = static_cast<int64_t>(count_time()) - static_cast<int64_t>(stamp_in_log());
@@ -177,7 +175,7 @@ void NodeCore::on_message(Instant, const Peer& from, const Heading& heading,
   if (!node_.accepts(heading) || from.id != node_.leader() || told.term != node_.replica().term())
     return;
   cluster_clock_.hear(told.term, told.time);
-  if (!node_.options().count_downtime || node_.machine().level() < kLevelThree) return;
+  if (!node_.options().count_downtime) return;
   // A lease or a write may arrive before the next pass.
   node_.slot().set_time(time_known());
   node_.slot().check_expiry();

@@ -33,7 +33,6 @@ class Network {
   virtual void send(const std::string& address, Lane lane, Pieces frame) = 0;
   // Like send() on the control lane, for a short answer to the peer's entries or record. It may
   // overtake other frames. Once in `probe_interval`, it must take this node's own control link.
-  // Requires: the peer understands cluster level 3.
   virtual void answer(const std::string& address, Pieces frame, Duration /*probe_interval*/) {
     send(address, Lane::kControl, std::move(frame));
   }

@@ -273,7 +273,7 @@ void NodeCore::on_reply(Sequence sequence, const value::Reply& reply) {
 void NodeCore::complete_write(Sequence sequence, const value::Reply& reply) {
   reporter_.count_write();
   // Before the reply, because this thread may then stall for longer than the write's TTL.
-  if (node_.machine().level() >= kLevelTwo) node_.slot().check_expiry();
+  node_.slot().check_expiry();
   own_.on_reply(sequence, reply);
   node_.wake_if(own_.waiting() > 0 || memory_.must_evict(node_.slot().current()));
 }

@@ -141,7 +141,7 @@ void Outbox::send_messages(const Context& context, const News& news) {
     } else if (std::holds_alternative<consensus::AppendEntriesResult>(message)) {
       if (of_now && !replica.is_leader()) raft.news = news.leases.member_news(now, replica);
       if (to == owed_) owed_ = NodeId();
-      if (news.has_level_three && of_now && to == replica.leader()) via = Peers::Via::kAnswer;
+      if (of_now && to == replica.leader()) via = Peers::Via::kAnswer;
     } else if (const auto* vote = std::get_if<consensus::RequestVoteResult>(&message)) {
       if (!vote->pre_vote) raft.news = VoteNews{news.leases.quiet(now)};
     }
@@ -158,7 +158,7 @@ Instant Outbox::stable_due(const Context& context, const Told& told, const News&
     const bool follows_pause = now - context.timeouts.heartbeat >= told.advanced;
     return follows_pause || told.stable < told.wanted ? now : kNever;
   }
-  if (news.has_level_three && now >= told.demand_ends) {
+  if (now >= told.demand_ends) {
     const bool is_stream = stream_writes_ >= kStreamWritesMin;
     const bool has_waited = now - kIdleAfter < told.waited;
     const Duration interval =
@@ -187,8 +187,7 @@ void Outbox::tell_members(const Context& context, const News& news) {
     }
     const bool answer = round || idle;
     if (answer) told.asked = now;
-    const Peers::Via via = told.is_origin && !answer && news.has_level_three ? Peers::Via::kAnswer
-                                                                             : Peers::Via::kOwnLink;
+    const Peers::Via via = told.is_origin && !answer ? Peers::Via::kAnswer : Peers::Via::kOwnLink;
     context.peers.post_to(server.id, Ping{replica.term(), answer, news_for(now, server.id, news)},
                           via);
   }

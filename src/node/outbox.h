@@ -8,8 +8,7 @@
 // follower. How long depends on the member:
 // - A member that is known to wait for the index gets it at once.
 // - An idle member (reads/client_use.h) gets it with the next entry or heartbeat. Only a write
-//   after a pause is announced at once, which costs less than the heartbeats do. This needs
-//   level 5.
+//   after a pause is announced at once, which costs less than the heartbeats do.
 // - A member that has waited within kDemandLifetime also gets it at once, unless each write closely
 //   follows the previous one. Then the index waits for at most kStableDelayMax.
 // - Any other member gets it kIdleStableInterval after the previous one. This needs cluster level
@@ -65,7 +64,6 @@ class Outbox {
     Backpressure& backpressure;  // is told of each snapshot offer
     int delay_scale;
     bool is_silent = false;  // the leader sends no pings (progress/availability.h)
-    bool has_level_three = false;
     LogIndex floor = {};  // snapshots/log_floor.h
   };
 
@@ -80,10 +78,9 @@ class Outbox {
   void on_demand(Instant now, NodeId member);
   void on_idle_note(Instant now, NodeId member, LogIndex wanted);
 
-  // Clients of this follower wait for an entry that is not yet stable. Requires: level 3.
+  // Clients of this follower wait for an entry that is not yet stable.
   void demand_stable(const Context& context);
-  // A follower calls one of these two in each pass. `wanted` is as in IdleNote. The first requires
-  // level 5.
+  // A follower calls one of these two in each pass. `wanted` is as in IdleNote.
   void report_idle(const Context& context, LogIndex wanted);
   void report_in_use(const Context& context) {
     if (idle_in_) revoke_idle_note(context);

@@ -45,8 +45,7 @@ void WatchdogContact::turn(Instant now, const NodeCore& core, const PeerLinks& l
         "Restart the node to get a new watchdog");
   }
   std::vector<watchdog::Target> targets;
-  // Older versions would log a notice as a stranger's connection.
-  if (replica != nullptr && core.level() >= kLevelThree) {
+  if (replica != nullptr) {
     for (const net::Endpoint& endpoint : links.endpoints_of(replica->latest())) {
       std::memcpy(&targets.emplace_back(), &endpoint.raw(), endpoint.raw_size());
     }

@@ -61,11 +61,7 @@ bool Administration::add(Instant now, AdminKind kind, const std::string& name, I
 void Administration::ask_leader(Instant now) {
   if (requests_.empty() || !node_.leader()) return;
   requests_.ask(node_.leader(), [&](const AdminRequest& request) {
-    // An older leader does not support this request, so this node decides from that leader's
-    // reports.
-    const bool is_unknown =
-        request.kind == AdminKind::kLeave && node_.machine().level() < kLevelFive;
-    if (node_.leads() || is_unknown) {
+    if (node_.leads()) {
       const std::string refused = decide(now, node_.id(), request);
       if (!refused.empty()) requests_.on_refusal(request.nonce, refused);
     } else {
@@ -110,7 +106,7 @@ std::string Administration::decide(Instant now, NodeId from, const AdminRequest&
 }
 
 // Returns the reason for a refusal, or an empty string if the work has begun.
-// Requires: this node is the leader, except for kLeave.
+// Requires: this node is the leader.
 std::string Administration::undertake(Instant now, const AdminRequest& request) {
   if (request.kind == AdminKind::kEvict) return membership_.evict(now, request.target);
   if (request.kind == AdminKind::kRaise) return level_.raise(now);

@@ -268,7 +268,7 @@ class Admission {
                          const consensus::Replica& replica) const;
 
   Rules rules_;
-  Level level_ = kLevelZero;
+  Level level_ = kLevelServedMin;
   size_t memory_bytes_ = 0;
   Instant since_{};
   std::map<NodeId, Instant> heard_;

@@ -107,7 +107,7 @@ std::string Admission::why_must_stay(Instant now, const Configuration& members, 
     // While it waits for its removal, let_go() promotes a successor, and demote() takes votes away.
     const auto successors = std::ranges::count_if(rest.servers, [&](const Server& server) {
       return server.role == Role::kStandby && is_up(server) && may_vote(server.description) &&
-             disks_allow_promotion(members, server, level_);
+             disks_allow_promotion(members, server);
     });
     up += std::min(static_cast<size_t>(successors), members.voters() - rest.voters());
     const auto is_dead = [&](const Server& server) {
@@ -120,8 +120,7 @@ std::string Admission::why_must_stay(Instant now, const Configuration& members, 
       return is_dead(server) && disks_allow_demotion(members, server, /*has_successor=*/false,
                                                      rules_.disk_voters_kept);
     };
-    if (level_ >= kLevelTwo && count_voters(rest, is_dead) >= 2 &&
-        std::ranges::any_of(rest.servers, can_lose_vote)) {
+    if (count_voters(rest, is_dead) >= 2 && std::ranges::any_of(rest.servers, can_lose_vote)) {
       --down;
     }
   }

@@ -18,7 +18,7 @@ using consensus::Server;
 // A leaving voter got a successor, and then crashed and resumed as an ordinary member.
 NodeId Admission::surplus_voter(Instant now, const Replica& replica) const {
   const Configuration& members = replica.latest();
-  if (level_ < kLevelThree || members.voters() <= rules_.voters_max) return {};
+  if (members.voters() <= rules_.voters_max) return {};
   const bool all_stay = std::ranges::all_of(members.servers, [&](const Server& server) {
     if (server.role != Role::kVoter) return true;
     return !leaving(server.id) && may_vote(server.description) &&
@@ -64,7 +64,7 @@ NodeId Admission::next_voter(Instant now, const Replica& replica, const Configur
   for (const NodeId id : current_standbys(now, replica)) {
     const Server& server = *members.find(id);
     if (server.role == Role::kVoter) continue;
-    if (disks_allow_promotion(members, server, level_, replaces_last_voter)) return id;
+    if (disks_allow_promotion(members, server, replaces_last_voter)) return id;
   }
   return {};
 }
@@ -124,7 +124,6 @@ bool Admission::can_succeed(const Configuration& members, const Server& standby,
 // The voter still answers, so its successor is promoted first. In the other order, a successor that
 // is stopped a moment later would leave the cluster with too few voters.
 std::optional<Configuration> Admission::pass_on_vote(Instant now, const Replica& replica) const {
-  if (level_ < kLevelFour) return {};
   const Configuration& members = replica.latest();
   for (const auto& [id, leaver] : leaving_) {
     if (id == replica.id() || leaver.when != Leaving::kSoon) continue;
@@ -147,7 +146,6 @@ std::optional<Configuration> Admission::pass_on_vote(Instant now, const Replica&
 // whereas four would need three. Without a standby, an odd number of voters gains only if two of
 // them lose their votes: five with two dead tolerate no failure, and three tolerate one.
 std::optional<Configuration> Admission::demote(Instant now, const Replica& replica) const {
-  if (level_ < kLevelTwo) return {};
   const Configuration& members = replica.latest();
   // A voter that is leaving may have to wait for this, and has little time.
   const bool is_urgent = std::ranges::any_of(leaving_, [&](const auto& leaver) {

@@ -23,8 +23,8 @@ using consensus::Configuration;
 
 namespace {
 
-// The `reason` of a leader's answer to a non-voting node, once the cluster has level 2. An older
-// leader would admit the node like any other, and promote it.
+// The `reason` of a leader's answer to a non-voting node. One of ram 0.9.0 does not join without
+// it.
 constexpr std::string_view kAcceptsNonVoting = "non-voting";
 
 template <class... Kinds>
@@ -285,17 +285,9 @@ void Membership::seek_membership(Instant now) {
   }
   // The request is also sent during a snapshot transfer, so that the leader can tell a stalled
   // joiner from a dead one.
-  JoinRequest request{description(), have,
-                      /*fetching=*/!node_.has_replica() && snapshots_.is_fetching()};
-  // A leader of any version answers this, but neither admits the node nor keeps the log for it.
-  if (!may_join(node_.has_replica() ? node_.cluster() : whom->cluster)) {
-    request = {description(), LogIndex(), /*fetching=*/true};
-  }
+  const JoinRequest request{description(), have,
+                            /*fetching=*/!node_.has_replica() && snapshots_.is_fetching()};
   node_.peers().post_as(meant, whom->address, NodeId(), request);
-}
-
-bool Membership::may_join(ClusterId cluster) const {
-  return !node_.options().non_voting || (cluster && cluster == accepts_non_voting_);
 }
 
 Former Membership::former() const {
@@ -416,8 +408,7 @@ void Membership::on_message(Instant now, const Peer& from, const Heading& headin
     if (!admission_.has_asked(from.id)) set_entry_terms();
     answer = admission_.on_request(now, from.id, request, node_.replica());
     snapshots_.backpressure().on_joiner(node_.context(now), from.id, request, answer);
-    if (answer.kind != JoinAnswer::Kind::kRefused && !may_vote(request.description) &&
-        node_.machine().level() >= kLevelTwo) {
+    if (answer.kind != JoinAnswer::Kind::kRefused && !may_vote(request.description)) {
       answer.reason = kAcceptsNonVoting;
     }
   } else {
@@ -438,15 +429,6 @@ void Membership::on_message(Instant now, const Peer& from, const Heading& headin
   if (answer.kind == JoinAnswer::Kind::kAsk && !node_.options().split_from.empty() &&
       !node_.has_replica() && !node_.is_copy() &&
       std::ranges::count(founding_.members_seen(now), from.address) == 0) {
-    return;
-  }
-  if (answer.reason == kAcceptsNonVoting) accepts_non_voting_ = heading.cluster;
-  if ((answer.kind == JoinAnswer::Kind::kWait || answer.kind == JoinAnswer::Kind::kFetch) &&
-      !may_join(heading.cluster)) {
-    const JoinAnswer refusal{JoinAnswer::Kind::kRefused, "",
-                             "a non-voting node can join only at format level 2; upgrade all "
-                             "nodes to ram 0.3, and run `ram raise`"};
-    joining_.on_answer(now, heading.cluster, from.address, refusal, node_.log());
     return;
   }
   joining_.on_answer(now, heading.cluster, from.address, answer, node_.log());

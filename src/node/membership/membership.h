@@ -204,7 +204,6 @@ class Membership {
   void on_join_refusal(Instant now, const std::string& refusal);
   std::string no_join_note(const consensus::Configuration& members) const;
   bool is_outside_own_shard(const std::string& description) const;
-  bool may_join(ClusterId cluster) const;
   void on_fresh_node(Instant now, const std::string& description);
   // Addresses, not our own, of members of our cluster; and those of the list as well.
   std::vector<std::string> addresses_of_members() const;
@@ -259,7 +258,6 @@ class Membership {
   SharedOptions shared_options_{node_, memory_};
   Succession succession_{node_, admission_, departure_};
   HandOver hand_over_;
-  ClusterId accepts_non_voting_;  // the cluster whose leader has told this node so
 };
 
 }  // namespace ram::node

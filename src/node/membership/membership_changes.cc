@@ -177,9 +177,7 @@ std::string Membership::what_changes(Instant now, const consensus::Configuration
 
 // Lets later leaders go on counting a node's silence (membership/silence_marks.h).
 void Membership::mark_silent_nodes(Instant now, Submit submit) {
-  if (node_.machine().level() < kLevelTwo || !node_.replica().barrier_committed() ||
-      hand_over_.under_way())
-    return;
+  if (!node_.replica().barrier_committed() || hand_over_.under_way()) return;
   const auto mark = [&](NodeId node) {
     if (node == node_.incarnation() || !silence_marks_.begin_marking(node, node_.replica().term()))
       return;

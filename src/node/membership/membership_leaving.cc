@@ -111,9 +111,8 @@ void Membership::turn_stopping(Instant now) {
 }
 
 // The leader may need this node to commit the changes that move its vote, and only the leader knows
-// whether it will make them. Below level 5 it does not say, so the voter waits for its demotion.
+// whether it will make them.
 bool Membership::may_stop(Instant now) {
-  if (node_.machine().level() < kLevelFour) return true;
   const consensus::Replica& replica = node_.replica();
   if (!admission_.may_have_to_stay(now, replica.latest(), node_.id()) &&
       !admission_.may_have_to_stay(now, replica.committed(), node_.id())) {
@@ -126,7 +125,7 @@ bool Membership::may_stop(Instant now) {
 
 void Membership::release_stopping_voters(Instant now) {
   const consensus::Replica& replica = node_.replica();
-  if (node_.machine().level() < kLevelFive || !node_.leader_watch().leads(replica)) return;
+  if (!node_.leader_watch().leads(replica)) return;
   for (const Server& server : replica.latest().servers) {
     if (server.id != node_.id() && admission_.stops(server.id) &&
         !admission_.silent(now, server.id) &&

@@ -63,7 +63,7 @@ OwnOptions SharedOptions::own() const {
 }
 
 void SharedOptions::beat(Instant now) {
-  if (!node_.has_replica() || node_.machine().level() < kLevelFive || now < next_report_) return;
+  if (!node_.has_replica() || now < next_report_) return;
   next_report_ = now + node_.timeouts().silence;
   const bool has_defaults = own() == OwnOptions();
   if (!node_.leads()) {
@@ -117,8 +117,6 @@ std::string SharedOptions::difference(const consensus::Server& server,
 }
 
 std::string SharedOptions::limit_note() const {
-  // `ram status --allow-full` of ram 0.5 takes this code for a fault, which would stop an upgrade.
-  if (node_.machine().level() < kLevelFive) return {};
   const consensus::Configuration& members = node_.replica().latest();
   const store::Store& store = node_.slot().current();
   const MemoryLimit least = least_memory(members, store, NodeId(), SIZE_MAX);

@@ -1,4 +1,4 @@
-// Compares the options that must be the same on all members, from level 5 on: --when-full, and
+// Compares the options that must be the same on all members: --when-full, and
 // among nodes with disks that may vote, --count-downtime and --keep-voters.
 //
 // Members tell the leader their options, and the leader tells all of a difference. A cluster in

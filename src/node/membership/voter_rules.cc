@@ -24,10 +24,9 @@ bool is_durable(const consensus::Configuration& members) {
 }
 
 bool disks_allow_promotion(const consensus::Configuration& members,
-                           const consensus::Server& standby, Level level,
-                           bool replaces_last_voter) {
+                           const consensus::Server& standby, bool replaces_last_voter) {
   const std::optional<MemberDescription> described = decode_description(standby.description);
-  if (level < kLevelThree || !described || described->disk) return true;
+  if (!described || described->disk) return true;
   if (described->disk_pending) return false;
   return replaces_last_voter || members.voters() == 2 || !is_durable(members);
 }

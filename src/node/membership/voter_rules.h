@@ -6,7 +6,6 @@
 
 #include <cstddef>
 
-#include "base/level.h"
 #include "consensus/configuration.h"
 
 namespace ram::node {
@@ -19,8 +18,7 @@ bool is_durable(const consensus::Configuration& members);
 
 // Whether the disks allow `standby` to be the next that gets a vote.
 bool disks_allow_promotion(const consensus::Configuration& members,
-                           const consensus::Server& standby, Level level,
-                           bool replaces_last_voter = false);
+                           const consensus::Server& standby, bool replaces_last_voter = false);
 
 // Whether the disks allow the leader to demote or evict `member` unasked. `has_successor`: a
 // standby with a disk is ready to take the vote. Without one, `kept` voters with disks must remain.

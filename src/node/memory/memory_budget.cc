@@ -148,7 +148,7 @@ void MemoryBudget::follow_description(const consensus::Configuration& members,
                                       const store::Store& store, Log& log) {
   const consensus::Server* const server = find_incarnation(members, self_);
   const auto self = server != nullptr ? decode_description(server->description) : std::nullopt;
-  if (!self || self->level == kLevelZero) return;
+  if (!self) return;
   described_limit_ = self->memory_bytes_max == 0 ? SIZE_MAX : self->memory_bytes_max;
   if (self->unapplied_limit == 0 || has_warned_of_option_) return;
   const std::string note = unapplied_limit_note(*server, members, store);
@@ -228,9 +228,8 @@ MemoryGate MemoryBudget::gate(Instant now, const consensus::Configuration& membe
 }
 
 std::string MemoryBudget::next_eviction(const store::Store& store, const Writes& writes) {
-  may_evict_ = writes.level > kLevelZero;
   if (when_full_ == WhenFull::kRefuse) return {};
-  may_evict_ = may_evict_ && table_bytes(store, value::kImportsTable) == 0;
+  may_evict_ = table_bytes(store, value::kImportsTable) == 0;
   if (!may_evict_) return {};
   const bool is_writing = writes.waiting_bytes > 0 || writes.are_in_flight;
   may_have_to_evict_ |= is_writing;

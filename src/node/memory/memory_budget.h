@@ -73,7 +73,6 @@ class MemoryBudget {
   struct Writes {
     size_t waiting_bytes = 0;
     bool are_in_flight = false;
-    Level level = kLevelOfThis;  // of the cluster
   };
   // Call in each pass, before gate(). Returns a transaction that evicts keys, to be sent at once;
   // empty if none is needed or possible, or one is in flight.
@@ -113,7 +112,7 @@ class MemoryBudget {
   size_t members_ = 1;
   size_t old_versions_max_ = SIZE_MAX;
   Instant waits_for_readers_until_ = kNever;  // set while there are too many old versions
-  bool may_evict_ = true;  // nodes of 0.1.0 cannot read an eviction
+  bool may_evict_ = true;                     // false in import mode
   // For policies that sample: the data that cannot be evicted, as estimated at that revision.
   size_t pinned_bytes_ = 0;
   Revision sampled_at_;

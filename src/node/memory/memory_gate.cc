@@ -184,7 +184,6 @@ Status MemoryGate::refusal(Action action) const {
 std::string_view MemoryGate::why_nothing_is_evicted() const {
   if (rules_.when_full == WhenFull::kRefuse) return "Eviction is off (--when-full refuse)";
   if (table_bytes(store_, value::kImportsTable) > 0) return "Eviction is off in import mode";
-  if (!rules_.may_evict) return "Eviction needs ram 0.2 on all nodes";
   if (!evicts_only_expiring(rules_.when_full)) {
     return "Eviction cannot make room: the write is too large, or the rest is ephemeral keys and "
            "system data, which are never evicted";

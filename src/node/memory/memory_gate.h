@@ -44,7 +44,7 @@ class MemoryGate {
   struct Rules {
     size_t members = 1;
     WhenFull when_full = WhenFull::kRefuse;
-    bool may_evict = true;               // false: the cluster level is too low
+    bool may_evict = true;               // false in import mode
     size_t pinned_bytes = 0;             // with sampling: the data that cannot be evicted
     size_t evicting_bytes = 0;           // what this node's eviction in flight frees
     size_t old_versions_max = SIZE_MAX;  // bounded only if memory is tight

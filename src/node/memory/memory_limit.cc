@@ -113,7 +113,7 @@ void choose_limit(MemberDescription& wanted, NodeId incarnation, NodeId member,
   const size_t option = wanted.memory_bytes_max;
   if (incarnation_of(*server) == incarnation) {
     // The limit of this incarnation has already been decided.
-    if (before->memory_bytes_max != option && wanted.level > kLevelZero) {
+    if (before->memory_bytes_max != option) {
       wanted.memory_bytes_max = before->memory_bytes_max;
       wanted.unapplied_limit = before->unapplied_limit;
       wanted.is_limit_new = before->is_limit_new;

@@ -41,7 +41,7 @@ std::optional<size_t> limit_set_by(NodeId incarnation, const store::Store& store
 // The revision at which a member last set its limit.
 Revision limits_changed_at(const store::Store& store);
 
-// `own`: the limit of `self`, this incarnation. Members of level 0 do not announce a limit.
+// `own`: the limit of `self`, this incarnation.
 MemoryLimit least_memory(const consensus::Configuration& members, const store::Store& store,
                          NodeId self, size_t own);
 

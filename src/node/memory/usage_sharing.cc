@@ -33,8 +33,7 @@ void UsageSharing::update(bool is_heartbeat) {
   if (queued < (is_heartbeat ? 1 : touch_batch_for(store.entries()))) return;
   const size_t allowed =
       store::KeyUsage::kQueuedMax + kTouchesPerWrite * (usage.writes() - writes_at_beat_);
-  if (sent_ + queued > allowed || node_.machine().level() < kLevelThree ||
-      node_.state_bytes() < memory_.limit().bytes / 2) {
+  if (sent_ + queued > allowed || node_.state_bytes() < memory_.limit().bytes / 2) {
     return;
   }
   sent_ += queued;

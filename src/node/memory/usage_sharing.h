@@ -1,7 +1,7 @@
 // Keeps the store's key usage (store/key_usage.h) up to date, and exchanges it with all members.
 //
 // The node that evicts is the one that writes, and it may see none of the reads. Touches are sent
-// once and never acknowledged. They wait while memory is less than half full, and below level 3.
+// once and never acknowledged. They wait while memory is less than half full.
 //
 // Loop thread only.
 #pragma once

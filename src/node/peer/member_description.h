@@ -34,16 +34,16 @@ struct MemberDescription {
   bool holds = false;           // it would understand more
   size_t memory_bytes_max = 0;  // of data; 0: it did not say, or has no limit
   bool non_voting = false;
-  // The SHA-256 of its watchdog's token, in hexadecimal; empty: none. It is a fifth field, which
-  // only nodes of level 3 parse (membership/description_changes.h).
+  // The SHA-256 of its watchdog's token, in hexadecimal; empty: none. It is a fifth field
+  // (membership/description_changes.h).
   std::string token_hash = {};
   bool disk = false;  // its manifest has its id, so it can resume
   // Of a member that has resumed; none and 0 for the first incarnation, which has the member's id.
-  // They end the description, and only nodes of level 3 parse them.
+  // They end the description.
   NodeId incarnation = {};
   uint64_t starts = 0;
   bool disk_pending = false;  // it has a data directory, but not yet `disk`
-  // Its --shard, and whether it only copies this cluster. Only nodes of level 3 parse them.
+  // Its --shard, and whether it only copies this cluster.
   std::string shard = {};
   bool is_copy = false;
   // Its --max-memory, if that is below the data. `memory_bytes_max` is then the limit that it had

@@ -66,7 +66,7 @@ struct LeaderNews {
   Round round;
   LogIndex stable;
   std::optional<lease::Grant> grant;
-  LogIndex floor = {};  // snapshots/log_floor.h; none if it is not known, and below level 5
+  LogIndex floor = {};  // snapshots/log_floor.h; none if it is not known
 };
 
 // What a member says to its leader with each AppendEntriesResult and Pong.
@@ -402,7 +402,7 @@ struct ReservationRelease {
 };
 
 // From the holder, each heartbeat: extends its reservation. The leader passes it on to all members,
-// whose writes then do not time out. From level 3 on.
+// whose writes then do not time out.
 struct ReservationRenewal {
   static constexpr uint8_t kKind = 40;
   Nonce id;
@@ -410,7 +410,7 @@ struct ReservationRenewal {
 
 // Asks the leader to change the sender's description. Repeated until the log has the change. `term`
 // and `last` are the sender's term and last log index. Without a destination it also asks for kind
-// 50. From level 3 on.
+// 50.
 struct DescriptionRequest {
   static constexpr uint8_t kKind = 41;
   std::string description;
@@ -418,14 +418,13 @@ struct DescriptionRequest {
   LogIndex last = {};
 };
 
-// Forwards the token of a member that has crashed. From level 3 on.
+// Forwards the token of a member that has crashed.
 struct CrashNotice {
   static constexpr uint8_t kKind = 42;
   std::string token;
 };
 
 // From the leader to all members: its round trip to `member` is too long for a lease without gaps.
-// From level 3 on.
 struct SlowLink {
   static constexpr uint8_t kKind = 43;
   NodeId member;
@@ -434,13 +433,13 @@ struct SlowLink {
 
 // Kinds 44 to 47: progress_messages.h.
 
-// Keys that were read at the sender, for LRU and LFU. From level 3 on.
+// Keys that were read at the sender, for LRU and LFU.
 struct KeyTouches {
   static constexpr uint8_t kKind = 48;
   std::vector<store::KeyUsage::Touch> touches;
 };
 
-// The addressed incarnation may not use its member id. From level 3 on.
+// The addressed incarnation may not use its member id.
 struct IncarnationRefused {
   static constexpr uint8_t kKind = 49;
   enum class Reason : uint8_t {
@@ -452,13 +451,13 @@ struct IncarnationRefused {
   Reason reason = Reason::kSuperseded;
 };
 
-// Where the sender reaches the members. From level 3 on.
+// Where the sender reaches the members.
 struct MemberAddresses {
   static constexpr uint8_t kKind = 50;
   std::vector<std::string> addresses;
 };
 
-// Asks for kind 52 once the receiver has synced this committed entry. From level 3 on.
+// Asks for kind 52 once the receiver has synced this committed entry.
 struct SyncQuery {
   static constexpr uint8_t kKind = 51;
   LogIndex index;
@@ -466,10 +465,10 @@ struct SyncQuery {
 };
 
 // The answer. With `synced` 0, it goes to all members with each heartbeat while the sender's disk
-// is full, delayed or slow. From level 3 on.
+// is full, delayed or slow.
 struct DiskReport {
   static constexpr uint8_t kKind = 52;
-  // From level 4 on: a write has waited for Timeouts::disk_delay or disk_slow; the disk is full,
+  // The last three: a write has waited for Timeouts::disk_delay or disk_slow; the disk is full,
   // and its log has room only for a few large deletes.
   enum class State : uint8_t { kOk, kFull, kDelayed, kSlow, kNearlyBlocked };
   LogIndex synced;
@@ -478,8 +477,7 @@ struct DiskReport {
 
 // Kinds 53 to 58, and 61: shard_messages.h.
 
-// To the leader: clients of the sender wait for entries to become stable (outbox.h). From level 3
-// on.
+// To the leader: clients of the sender wait for entries to become stable (outbox.h).
 struct StableDemand {
   static constexpr uint8_t kKind = 59;
 };
@@ -487,7 +485,7 @@ struct StableDemand {
 // Kind 60: report/resource_report.h.
 
 // Brings the receiver's copy of the sender's subscriber counts forward, and asks for kind 63. A
-// repeated question has no update. From level 4 on.
+// repeated question has no update.
 struct SubscriberUpdate {
   static constexpr uint8_t kKind = 62;
   Nonce question;
@@ -502,20 +500,20 @@ struct SubscriberAck {
 };
 
 // To the leader, with heartbeats: the sender has dropped its data, and serves nothing until it has
-// the snapshot. From level 5 on.
+// the snapshot.
 struct DataDropped {
   static constexpr uint8_t kKind = 64;
   Term term;
 };
 
 // From the leader: the receiver may begin to leave, as it has asked with kind 18. With `as_member`,
-// the receiver stops, and no change waits for its vote. From level 5 on.
+// the receiver stops, and no change waits for its vote.
 struct MayGo {
   static constexpr uint8_t kKind = 65;
   bool as_member = false;
 };
 
-// To the leader: the sender's options that must be the same on all members. From level 5 on.
+// To the leader: the sender's options that must be the same on all members.
 struct OwnOptions {
   static constexpr uint8_t kKind = 66;
   WhenFull when_full = WhenFull::kRefuse;
@@ -525,14 +523,13 @@ struct OwnOptions {
 };
 
 // From the leader: in which of them the members differ; empty: in none. It also asks for kind 66.
-// From level 5 on.
 struct OptionsNote {
   static constexpr uint8_t kKind = 67;
   std::string text;
 };
 
 // To the leader: the sender has no clients, so its stable index may wait for the next entry or
-// heartbeat (outbox.h). Kind 59 revokes that. From level 5 on.
+// heartbeat (outbox.h). Kind 59 revokes that.
 struct IdleNote {
   static constexpr uint8_t kKind = 68;
   LogIndex wanted;  // a probe waits for this entry; 0: none does

@@ -1,5 +1,4 @@
 // The messages by which a leader finds and reports half-alive members (progress/availability.h).
-// All are sent from level 3 on.
 //
 // Values.
 #pragma once

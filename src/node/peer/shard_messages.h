@@ -1,5 +1,5 @@
 // The messages between nodes of different shards (docs/internals/shards.md). They name no
-// destination, and only nodes of level 3 read them. The call needs level 4.
+// destination.
 //
 // Values.
 #pragma once

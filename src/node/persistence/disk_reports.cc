@@ -76,10 +76,8 @@ std::string full_disk_advice(const LocalNode& node, bool is_own) {
 // ---- full and slow disks ----
 
 DiskReport::State DiskReports::own_state() const {
-  const bool has_level_four = node_.machine().level() >= kLevelFour;
-  if (has_level_four && is_own_log_nearly_blocked(node_)) return DiskReport::State::kNearlyBlocked;
+  if (is_own_log_nearly_blocked(node_)) return DiskReport::State::kNearlyBlocked;
   if (is_own_disk_full(node_)) return DiskReport::State::kFull;
-  if (!has_level_four) return DiskReport::State::kOk;
   if (waited_ >= node_.timeouts().disk_slow) return DiskReport::State::kSlow;
   if (waited_ >= node_.timeouts().disk_delay) return DiskReport::State::kDelayed;
   return DiskReport::State::kOk;

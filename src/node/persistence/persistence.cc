@@ -93,7 +93,7 @@ void Persistence::save_bootstrap(const FoundingNote& note) {
 }
 
 void Persistence::switch_cluster() {
-  if (stage_ == Stage::kClosed || node_.machine().level() < kLevelThree) return;
+  if (stage_ == Stage::kClosed) return;
   is_recovering_ = true;
   snapshots_.stop();
   open_log();
@@ -223,12 +223,8 @@ void Persistence::connect_replica(Instant now) {
   if (stage_ == Stage::kStarting) {
     stage_ = Stage::kOk;  // its log has the start of the bootstrap
     attach(now);
-  } else if (stage_ == Stage::kUnused && node_.machine().level() >= kLevelThree) {
+  } else if (stage_ == Stage::kUnused) {
     open_log();
-  } else if (stage_ == Stage::kUnused && !std::exchange(has_warned_of_level_, true)) {
-    node_.log().warning("nothing is saved in " + found_.directory +
-                        " until the format level is 3; upgrade all nodes, start them without "
-                        "--hold-level, and run `ram raise`");
   } else if (stage_ == Stage::kOpening && synced_ >= opened_ && !node_.replica().installing()) {
     stage_ = Stage::kPending;
     attach(now);
@@ -276,10 +272,7 @@ void Persistence::record_applied() {
 // ---- the replica ----
 
 void Persistence::save(FenceDone done) {
-  if (node_.has_replica() && node_.machine().level() < kLevelThree) {
-    done(Status::invalid(
-        "persistence needs format level 3; upgrade all nodes, and run `ram raise`"));
-  } else if (is_logging() || (stage_ == Stage::kOpening && !is_full())) {
+  if (is_logging() || (stage_ == Stage::kOpening && !is_full())) {
     snapshots_.request(std::move(done));
     node_.wake();
   } else {

@@ -163,7 +163,6 @@ class Persistence final : public consensus::Storage {
   bool was_damaged_ = false;
   uint64_t damaged_files_ = 0;  // that are logged
   bool is_stopping_ = false;
-  bool has_warned_of_level_ = false;
 };
 
 }  // namespace ram::node

@@ -26,7 +26,6 @@ bool Availability::has_vote(NodeId id) const {
 void Availability::sample(Instant now) {
   const Timeouts& timeouts = node_.timeouts();
   const Instant before = std::exchange(sampled_, now);
-  if (node_.machine().level() < kLevelThree) return;
   const bool is_first = std::exchange(deadline_, now + timeouts.progress_gap_max) == kNever;
   const Duration gap = is_first ? Duration() : std::max(now - before, Duration());
   measure_own_delay(now, gap);

@@ -189,7 +189,7 @@ class Availability {
   const Network& network_;
 
   Instant sampled_{};
-  Instant deadline_ = kNever;  // kNever: there was no sample at level 3
+  Instant deadline_ = kNever;  // kNever: there was no sample
   Led led_;
   LeaseBackoffs backoffs_;
 

@@ -23,7 +23,7 @@ void Availability::watch_own_writes(const OwnRecords& own, bool may_wait) {
   const size_t bytes = own.in_flight_bytes() * node_.replica().latest().servers.size();
   are_own_writes_stuck_ = own_writes_waited_ >= node_.timeouts().no_quorum + carried_in(bytes);
   const bool is_overdue = std::exchange(had_own_writes_, own.in_flight() > 0) && waits;
-  if (!node_.leader() || node_.machine().level() < kLevelThree) return;
+  if (!node_.leader()) return;
   // An empty message on the log lane. If the record's last packet was lost, TCP now sees the gap,
   // and resends it without waiting for its timer.
   if (is_overdue) node_.peers().post_to(node_.leader(), KeyTouches{});

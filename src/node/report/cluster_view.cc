@@ -127,7 +127,7 @@ void ClusterView::expect_answers(const Context& context, bool no_quorum) {
   // Only a member's probes are answered.
   const bool probes = no_quorum && replica.latest().find(replica.id()) != nullptr;
   if (!replica.is_leader() && !probes) return;
-  // ram 0.2 answers no probe, but its voters ask for votes within two election timeouts.
+  // Without a leader, a running voter also asks for votes within two election timeouts.
   const Duration patience =
       replica.is_leader() ? context.timeouts.silence : context.timeouts.leaderless_silence;
   for (auto& [id, known] : members_) expect(context.now, patience, known);

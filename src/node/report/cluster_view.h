@@ -54,7 +54,7 @@ class ClusterView {
 
   // Nothing: `member` is reachable, as far as this node knows.
   std::optional<Instant> unreachable_since(NodeId member) const;
-  // The last report about `member`; null if there was none, as from ram 0.2.
+  // The last report about `member`; null if there was none.
   const MemberStatus* status_of(NodeId member) const;
   // The same, but only if it is the current leader's.
   const MemberStatus* leaders_status_of(Instant now, NodeId member) const;

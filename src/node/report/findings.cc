@@ -41,11 +41,8 @@ void find_disk_trouble(const LocalNode& node, Instant now, bool is_durable,
   }
   if (!is_wanted || is_durable) return;
   add_finding(found, HealthCode::kNotDurable,
-              node.machine().level() < kLevelThree
-                  ? "the cluster is not durable until the upgrade is finalized; upgrade all nodes, "
-                    "and run `ram raise`"
-                  : "the cluster is not durable, because no majority of the voters has its data on "
-                    "disk; restart each voter that has no --data-dir with one, one at a time");
+              "the cluster is not durable, because no majority of the voters has its data on "
+              "disk; restart each voter that has no --data-dir with one, one at a time");
 }
 
 // The disk of a node without a vote harms nobody else, but it can keep that node from joining

@@ -348,8 +348,7 @@ bool Reporter::promotion_is_near(const consensus::Server& member) const {
   }
   // A pending disk is about to be ready.
   const auto described = decode_description(member.description);
-  if (described && !described->disk_pending &&
-      !disks_allow_promotion(members, member, node_.machine().level())) {
+  if (described && !described->disk_pending && !disks_allow_promotion(members, member)) {
     return false;
   }
   size_t standbys = 0;
@@ -475,7 +474,6 @@ void Reporter::share_resources(Instant now) {
     resources_.update(
         now, {node_.id(), server.resident_bytes, server.cpu_percent, disk.bytes, disk.free_bytes});
   }
-  if (node_.machine().level() < kLevelFour) return;
   const std::vector<consensus::Server>& servers = node_.replica().latest().servers;
   ResourceReport report;
   for (const consensus::Server& server : servers) {

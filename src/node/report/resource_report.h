@@ -19,7 +19,7 @@ struct Resources {
   uint64_t disk_free_bytes = 0;
 };
 
-// A member sends its own figures to the leader, which sends those of all to all. From level 4 on.
+// A member sends its own figures to the leader, which sends those of all to all.
 struct ResourceReport {
   static constexpr uint8_t kKind = 60;
   std::vector<Resources> members;

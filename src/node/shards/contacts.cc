@@ -50,7 +50,7 @@ void add_silence(const ShardRow& row, const ShardCall* call, NodeStatus& status)
 }  // namespace
 
 void ShardContacts::beat(Instant now) {
-  if (now >= next_call_ && node_.machine().level() >= kLevelFour && log_.leads()) send(now);
+  if (now >= next_call_ && log_.leads()) send(now);
   std::erase_if(heard_, [&](const auto& heard) {
     return now - heard.second.at > node_.timeouts().patience(kShardCallLifetime) &&
            std::ranges::count(log_.table().map, heard.first, &ShardRow::cluster) == 0;

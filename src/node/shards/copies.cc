@@ -20,9 +20,6 @@ std::string why_wrong_shard(const ShardTable& table, const std::string& shard) {
 std::string why_shard_refuses(const machine::Machine& machine, const MemberDescription& joiner,
                               size_t memory_limit) {
   const ShardTable& table = machine.shards();
-  if (!joiner.shard.empty() && machine.level() < kLevelThree) {
-    return "--shard needs format level 3; upgrade all nodes, and run `ram raise`";
-  }
   if (!joiner.is_copy) return why_wrong_shard(table, joiner.shard);
   if (!table.self) {
     return "the cluster of --split-from is no shard yet; run `ram shard init` there if it is new, "

@@ -50,7 +50,7 @@ struct RepairStep {
     // Make the shard's definitions equal to those that all `sources` share, deleting any others.
     // Without sources, take those of the dump. Then set `has_definitions`.
     kDefine,
-    // From level 5 on, send `request` to the own leader, so that no key gets a revision that a
+    // Send `request` to the own leader, so that no key gets a revision that a
     // client may have kept. Load the dump's keys of `slots`, set `loaded_into` and `loaded` in the
     // Restore, and start over.
     kLoad,

@@ -72,10 +72,6 @@ std::string ShardRequests::what_copy_waits_for(Instant now, const consensus::Ser
 
 void ShardRequests::run(Instant now, ShardRequest request, Instant deadline, FenceDone done) {
   if (!log_.leads()) return done(Status::unavailable("this node does not lead its shard"));
-  if (node_.machine().level() < kLevelThree) {
-    return done(
-        Status::invalid("shards need format level 3; upgrade all nodes, and run `ram raise`"));
-  }
   if (request.cluster != node_.cluster()) return done(shard_has_changed());
   if (request.kind != ShardRequest::Kind::kSet) {
     if (request.change.expected != log_.table().self_revision) return done(shard_has_changed());

@@ -42,14 +42,6 @@ Status refuse_run(Duration run_time, const std::string& why) {
   return Status::invalid("it ran for " + std::to_string(rounded.count()) + " ms, and " + why);
 }
 
-Status too_long_to_reserve(Duration run_time, Duration longest) {
-  const auto rounded = std::chrono::floor<std::chrono::milliseconds>(longest);
-  return refuse_run(run_time,
-                    "other writes wait only for one that takes at most " +
-                        std::to_string(rounded.count()) +
-                        " ms (a third of --failover-after) until the upgrade to 0.4 is finalized");
-}
-
 }  // namespace
 
 Status OwnReservations::admit_long(Instant now, const ReserveCall& call) const {
@@ -71,13 +63,11 @@ void OwnReservations::note_wasted(Instant now, const Long& reservation) {
              .refuse_until = now + kRestPerWastedTime * (now - reservation.since)};
 }
 
-void OwnReservations::add(Instant now, ReserveCall call, const Timeouts& timeouts,
-                          bool may_be_long) {
+void OwnReservations::add(Instant now, ReserveCall call, const Timeouts& timeouts) {
   const bool is_long = call.run_time > timeouts.reserved_run;
   Duration renewed_length{};
   if (is_long) {
-    const Status admitted = may_be_long ? admit_long(now, call)
-                                        : too_long_to_reserve(call.run_time, timeouts.reserved_run);
+    const Status admitted = admit_long(now, call);
     if (!admitted.ok()) return call.done(admitted);
     const Duration run_time = std::min<Duration>(call.run_time, std::chrono::hours(24));
     renewed_length = std::min(kRunsPerLongReservation * run_time, call.deadline - now);

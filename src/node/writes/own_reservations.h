@@ -28,7 +28,7 @@ namespace ram::node {
 class OwnReservations {
  public:
   // Queues `call`, or refuses it at once.
-  void add(Instant now, ReserveCall call, const Timeouts& timeouts, bool may_be_long);
+  void add(Instant now, ReserveCall call, const Timeouts& timeouts);
   void release(Nonce id);
 
   // Returns the request to send, if it is new or was last sent `repeat_after` ago.
