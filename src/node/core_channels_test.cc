@@ -246,43 +246,5 @@ TEST_F(CountedMessages, AnUnreachableNodeDelaysOnlyTheFirstConfirmation) {
   EXPECT_EQ(count(3 - lost, "c"), 2U);
 }
 
-TEST(MessagesOfMixedVersions, AreCountedBeforeDuringAndAfterTheRaise) {
-  Village village(3, {}, {kLevelThree, kLevelOfThis, kLevelOfThis});
-  ASSERT_TRUE(village.until([&] { return village.all_ok(); }));
-  village.audience(1).set_wake([] {});
-  std::vector<Subscription> all;
-  const auto subscribe_and_confirm = [&](size_t names) {
-    while (all.size() < names) {
-      const std::string name = std::string(200, 'p') + std::to_string(all.size());
-      all.push_back(*village.audience(1).subscribe({ChannelKind::kPattern, name}, [](auto&&) {}));
-    }
-    const auto counted = std::make_shared<std::optional<size_t>>();
-    all.back().when_counted([&village, counted] {
-      *counted = std::min(village.audience(0).patterns(), village.audience(2).patterns());
-    });
-    EXPECT_TRUE(village.until([&] { return counted->has_value(); }));
-    EXPECT_EQ(*counted, names);
-  };
-  subscribe_and_confirm(300);
-
-  village.core(0).membership().leave();
-  ASSERT_TRUE(village.until([&] { return !village.lives(0); }));
-  village.set_level(0, kLevelOfThis);
-  village.start(0);
-  ASSERT_TRUE(
-      village.until([&] { return village.all_ok() && village.audience(0).patterns() == 300; }));
-  ASSERT_EQ(village.core(1).level(), kLevelThree);
-
-  village.before_each_step([&] { EXPECT_GE(village.audience(2).patterns(), 300U); });
-  village.core(0).operate(village.now(), AdminKind::kRaise, {}, village.now() + 5s,
-                          [](const Status& status) { EXPECT_TRUE(status.ok()); });
-  for (size_t names = 301; names < 1'000 && village.core(1).level() < kLevelFour; ++names) {
-    subscribe_and_confirm(names);
-  }
-  ASSERT_EQ(village.core(1).level(), kLevelOfThis);
-  subscribe_and_confirm(all.size() + 1);
-  village.run(1s);
-}
-
 }  // namespace
 }  // namespace ram::node

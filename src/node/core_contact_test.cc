@@ -25,9 +25,8 @@ using ::testing::HasSubstr;
 // vote. Node 4 is spare.
 class NodeCoreContact : public ::testing::Test {
  protected:
-  void start(Level level = kLevelOfThis) {
-    village.configure([this, level](size_t at, CoreOptions& options) {
-      options.level = level;
+  void start() {
+    village.configure([this](size_t at, CoreOptions& options) {
       options.shard = at < 2 ? "a" : at < 4 ? "b" : "c";
       options.join = {at < 2 ? "n0:1" : at < 4 ? "n2:1" : "n4:1"};
       options.non_voting = at % 2 == 1;
@@ -160,17 +159,6 @@ TEST_F(NodeCoreContact, EveryMemberReportsASilentShardAndNoCopyDoes) {
   village.mend();
   village.run(1100ms);
   EXPECT_EQ(reporters_of(HealthCode::kShardSilent), "");
-}
-
-TEST_F(NodeCoreContact, BelowLevelFourThereIsSilenceButNoCall) {
-  ASSERT_NO_FATAL_FAILURE(start(kLevelThree));
-  EXPECT_TRUE(report(0).calls.empty()) << "a call at level 3";
-  EXPECT_EQ(status(0).other_shards.at(0).nodes.size(), 2U);
-  village.run(5s);
-  EXPECT_EQ(reporters_of(HealthCode::kShardSilent), "");
-  part_shards();
-  village.run(5100ms);
-  EXPECT_EQ(reporters_of(HealthCode::kShardSilent), "0123");
 }
 
 TEST_F(NodeCoreContact, AShardInDoubtOrWithoutDataCallsButIsSilent) {

@@ -167,8 +167,8 @@ TEST_F(Endings, ManyThatEndAtOnceGoSomeAtATime) {
 }
 
 // Writes that meet a key which is overdue behind a long backlog.
-std::string after_insert_behind_backlog(Level level) {
-  Village village(3, {.expired_per_round = 1}, {level, level, level});
+TEST(OverdueKeysOfWrites, AreRemovedAheadOfTheBacklog) {
+  Village village(3, {.expired_per_round = 1});
   EXPECT_TRUE(village.until([&] { return village.all_ok(); }));
   const size_t at = (village.leader() + 1) % 3;
   Transaction keys;
@@ -183,17 +183,8 @@ std::string after_insert_behind_backlog(Level level) {
   village.run(105ms);
   EXPECT_EQ(insert(), "first") << "not before its deadline";
   village.run(15ms);
-  std::string value = insert();
+  EXPECT_EQ(insert(), "second");
   EXPECT_GT(village.ending(at), 100u);
-  return value;
-}
-
-TEST(OverdueKeysOfWrites, AreRemovedAheadOfTheBacklog) {
-  EXPECT_EQ(after_insert_behind_backlog(kLevelTwo), "second");
-}
-
-TEST(OverdueKeysOfWrites, WaitForTheirRoundAtLevelOne) {
-  EXPECT_EQ(after_insert_behind_backlog(kLevelOne), "first");
 }
 
 }  // namespace

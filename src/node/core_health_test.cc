@@ -234,13 +234,11 @@ TEST(CoreHealth, OnlyACurrentNodeReportsThatItsShardHasLostItsData) {
 
 // What each node says about members with these limits, in MiB. 0: no limit. The last `non_voting`
 // members do not vote.
-std::string note_on_limits(const std::vector<size_t>& limits, size_t non_voting = 0,
-                           Level level = kLevelOfThis) {
+std::string note_on_limits(const std::vector<size_t>& limits, size_t non_voting = 0) {
   Village village(limits.size());
   village.configure([&](size_t at, CoreOptions& options) {
     options.memory_bytes_max = limits[at] == 0 ? SIZE_MAX : limits[at] << 20U;
     options.non_voting = at + non_voting >= limits.size();
-    options.level = level;
   });
   for (size_t at = 0; at < limits.size(); ++at) village.kill(at);
   village.run(5ms);
@@ -277,7 +275,6 @@ TEST(CoreHealth, HarmlessDifferencesOfMemoryLimitsAreNotNoted) {
   EXPECT_EQ(note_on_limits({12, 120, 12}), "");
   EXPECT_EQ(note_on_limits({700, 680, 701}), "");
   EXPECT_EQ(note_on_limits({12, 0, 0}, /*non_voting=*/2), "");
-  EXPECT_EQ(note_on_limits({120, 12, 120}, /*non_voting=*/0, kLevelFour), "");
 }
 
 }  // namespace

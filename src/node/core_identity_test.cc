@@ -552,24 +552,6 @@ TEST_F(IdentityNames, ADamagedNodeReplacesItsMemberBeforeItIsRenamed) {
   EXPECT_TRUE(soon([&] { return names(1) == List{"n1", "n2", "new"}; })) << "its member stays";
 }
 
-TEST_F(IdentityNames, BelowLevelFourANodeKeepsItsNameAndSaysSo) {
-  village.set_level(2, kLevelThree);
-  ASSERT_TRUE(founds_three());
-  start(0, kThree, named("new"));
-  ASSERT_TRUE(serves(0));
-  village.run(500ms);
-  EXPECT_EQ(names(1), (List{"n0", "n1", "n2"}));
-  EXPECT_EQ(stored_name(0), "n0") << "it is renamed too early";
-  EXPECT_EQ(village.lines_with("keeps the name n0 until the format level is 4"), 1U);
-
-  village.set_level(2, kLevelFour);
-  start(2, kThree);
-  ASSERT_TRUE(serves(2));
-  village.core(2).operate(village.now(), AdminKind::kRaise, "", village.now() + 5s,
-                          [](const Status&) {});
-  EXPECT_TRUE(soon([&] { return names(1) == List{"n1", "n2", "new"}; }));
-}
-
 TEST_F(IdentityNames, AnEmptyNodeWhoseAddressIsAnothersNameAppendsASuffix) {
   for (size_t at = 0; at < 3; ++at) start(at, kThree, unnamed);
   ASSERT_TRUE(three_serve());

@@ -138,27 +138,5 @@ TEST_F(JoinerWithMoreData, ARequestThatArrivesAfterItWasGivenUpHasNoEffect) {
   EXPECT_FALSE(recovered(joiner));
 }
 
-// Version 0.2.0 answers with kind 22 whatever the nonce, and cannot read a delegation.
-TEST_F(JoinerWithMoreData, NothingIsDelegatedToAnOlderVersion) {
-  lose_quorum();
-  size_t old = joiner;
-  hamlet.passes = [&](size_t from, size_t to, PeerMessage& message) {
-    if (const auto* report = std::get_if<SurvivorReport>(&message);
-        report != nullptr && from == old) {
-      message = RecoveryAnswer(report->answer);
-    }
-    const size_t kind = message.index() + 1;
-    EXPECT_FALSE(to == old && (kind == 34 || kind == 35)) << "kind " << kind;
-    return true;
-  };
-  const std::string refusal = hamlet.recover(behind);
-  EXPECT_NE(refusal.find("before 0.3.0; recover there"), std::string::npos) << refusal;
-  EXPECT_FALSE(recovered(behind));
-  old = behind;
-  EXPECT_EQ(hamlet.recover(joiner).substr(0, 9), "recovered");
-  hamlet.passes = [](size_t, size_t, PeerMessage&) { return true; };
-  expect_one_cluster_with("last");
-}
-
 }  // namespace
 }  // namespace ram::node

@@ -1,10 +1,16 @@
-// Clusters of mixed versions: which format level they use, and when it rises.
+// Nodes beside others that are below kLevelServedMin. The simulator has the directories of that
+// age.
+#include <gmock/gmock.h>
+
+#include "node/membership/level_watch.h"
+#include "node/peer/member_description.h"
 #include "node/testing/test_village.h"
 #include "value/testing/testing.h"
 
 namespace ram::node {
 namespace {
 
+using ::testing::HasSubstr;
 using value::testing::Transaction;
 
 class Levels : public ::testing::Test {
@@ -32,69 +38,95 @@ class Levels : public ::testing::Test {
     EXPECT_TRUE(village_->until([&] { return ended->has_value(); }));
     return **ended;
   }
-  // Replaces the node with a new process, after the old one has left.
-  void replace(size_t at, Level level) {
-    village_->core(at).membership().leave();
-    ASSERT_TRUE(village_->until([&] { return !village_->lives(at); }));
-    village_->set_level(at, level);
-    village_->start(at);
-    ASSERT_TRUE(village_->until([&] { return village_->all_ok(); }));
+  // Gives `at` a Standing from the node at `address`, which runs ram 0.5.
+  void hear_old_node(size_t at, const std::string& address, ClusterId cluster, Standing standing) {
+    const NodeId old(99);
+    standing.description = encode_description({"old", address, "", "0.5.0", kLevelFour});
+    village_->core(at).receive(village_->now(), {old, address},
+                               frame_of({cluster, old, village_->id(at)}, standing));
+    village_->run(10ms);
   }
 
   std::optional<Village> village_;
 };
 
-constexpr Level kOld = kLevelZero, kNew = kLevelOfThis;
+constexpr Level kOld = kLevelFour, kNew = kLevelOfThis;
 
 TEST_F(Levels, NewFoundersBootstrapAtTheNewLevel) {
   start({kNew, kNew, kNew});
   EXPECT_TRUE(all_have(kNew));
   EXPECT_EQ(status(0).level_waits_for, "");
+  EXPECT_TRUE(raise(1).ok()) << "there is nothing to do";
   EXPECT_TRUE(write(0, Transaction().put_for("k", "v", 1'000)).ok());
 }
 
-TEST_F(Levels, OneOldFounderHoldsAllBackAndIsNamed) {
-  start({kNew, kOld, kNew});
-  EXPECT_TRUE(all_have(kOld));
-  EXPECT_TRUE(write(0, Transaction().put("k", "v")).ok());
-  const Status refused = write(0, Transaction().put_for("k", "w", 1'000));
-  EXPECT_EQ(refused.code(), Code::kInvalid);
-  EXPECT_EQ(refused.message(), "needs ram 0.2 on all nodes; n1 holds level 0");
-  EXPECT_EQ(status(2).level_waits_for, "n1 holds level 0");
-  EXPECT_EQ(raise(2).message(), "nothing to raise: n1 holds level 0");
-  EXPECT_EQ(village_->read(1, "k"), "v");
-}
-
-TEST_F(Levels, RiseWhenTheLastOldOneHasGoneAndSomebodySaysSo) {
-  start({kOld, kOld, kOld});
-  for (size_t at : {0U, 1U, 2U}) {
-    EXPECT_FALSE(raise(2).ok());
-    replace(at, kNew);
+TEST_F(Levels, AnOldFounderIsNamedAndNothingIsBootstrappedUntilItIsUpgraded) {
+  for (size_t old = 0; old < 3; ++old) {
+    std::vector<Level> levels(3, kNew);
+    levels[old] = kOld;
+    village_.emplace(3, CoreLimits(), levels);
+    village_->run(2s);
+    for (size_t at = 0; at < 3; ++at) {
+      EXPECT_EQ(village_->core(at).membership().founding().phase(), Phase::kFresh);
+      EXPECT_TRUE(village_->core(at).failure().ok());
+    }
+    EXPECT_THAT(status((old + 1) % 3).waiting_for,
+                HasSubstr("n" + std::to_string(old) + " holds level 4"));
+    village_->kill(old);
+    village_->set_level(old, kNew);
+    village_->start(old);
+    ASSERT_TRUE(village_->until([&] { return village_->all_ok(); }));
+    EXPECT_TRUE(all_have(kNew));
   }
-  EXPECT_TRUE(all_have(kOld));
-  EXPECT_NE(write(1, Transaction().put_for("k", "v", 10)).message().find("`ram raise`"),
-            std::string::npos);
-  EXPECT_TRUE(raise(1).ok());
-  EXPECT_TRUE(village_->until([&] { return all_have(kNew); }));
-  EXPECT_TRUE(raise(1).ok()) << "again";
-  EXPECT_TRUE(write(1, Transaction().put_for("k", "v", 1'000)).ok());
 }
 
-TEST_F(Levels, RiseOneLevelAtATime) {
-  start({kOld, kLevelOne, kNew});
-  replace(0, kNew);
-  ASSERT_TRUE(raise(0).ok());
-  ASSERT_TRUE(village_->until([&] { return all_have(kLevelOne); }));
-  EXPECT_TRUE(write(2, Transaction().put_for("k", "v", 600'000)).ok());
-  EXPECT_EQ(raise(2).message(), "nothing to raise: n1 holds level 1");
+TEST_F(Levels, AProposalBelowTheServedLevelIsNotAccepted) {
+  for (const Level level : {kOld, kNew}) {
+    village_.emplace(2);
+    village_->kill(1);
+    village_->run(10ms);
+    const NodeId proposer(99);
+    machine::Parameters parameters = village_->core(0).node().options().parameters;
+    parameters.cluster = {1, 2};
+    parameters.level = level;
+    Proposal proposal{.cluster = parameters.cluster};
+    Writer writer(proposal.parameters);
+    machine::encode(writer, parameters);
+    proposal.members.servers = {
+        {village_->id(0), village_->core(0).membership().description(), consensus::Role::kVoter},
+        {proposer, encode_description({"n1", "n1:1", "", "1", level}), consensus::Role::kVoter}};
+    village_->core(0).receive(
+        village_->now(), {proposer, "n1:1"},
+        frame_of({ClusterId(), proposer, NodeId()}, FoundingNote{.proposal = proposal}));
+    EXPECT_EQ(village_->core(0).membership().founding().phase(),
+              level == kOld ? Phase::kFresh : Phase::kAccepted);
+  }
+}
 
-  replace(1, kNew);
-  EXPECT_TRUE(all_have(kLevelOne));
-  ASSERT_TRUE(raise(1).ok());
-  ASSERT_TRUE(village_->until([&] { return all_have(kNew); }));
-  EXPECT_TRUE(write(1, Transaction().put("other", "w")).ok());
-  replace(2, kNew);
-  EXPECT_EQ(village_->read(2, "k"), "v");
+TEST_F(Levels, ANodeWithoutDataStopsForAnOldMemberButNotForOtherOldNodes) {
+  village_.emplace(2);
+  village_->kill(1);
+  const ClusterId cluster{1, 2};
+  hear_old_node(0, "n1:1", ClusterId(), {.answer = Nonce(1), .phase = Phase::kFresh});
+  hear_old_node(0, "n1:1", cluster, {.question = Nonce(1), .phase = Phase::kMember});
+  EXPECT_TRUE(village_->core(0).failure().ok());
+
+  hear_old_node(0, "n1:1", cluster, {.answer = Nonce(1), .phase = Phase::kMember});
+  const Status failure = village_->core(0).failure();
+  EXPECT_EQ(failure.code(), Code::kInvalid);
+  EXPECT_THAT(failure.message(), HasSubstr("n1:1 is below format level 5 (old runs 0.5.0)"));
+  EXPECT_THAT(failure.message(), HasSubstr("Run ram 0.9.0 on all nodes"));
+  const size_t sent = village_->sent_to("n1:1");
+  village_->run(1s);
+  EXPECT_EQ(village_->sent_to("n1:1"), sent) << "it goes on asking to join";
+}
+
+TEST_F(Levels, ANodeAtTheServedLevelStopsForNoOldMember) {
+  start({kNew, kNew, kNew});
+  const ClusterId cluster = village_->core(0).cluster();
+  hear_old_node(0, "n1:1", cluster, {.answer = Nonce(1), .phase = Phase::kMember});
+  EXPECT_TRUE(village_->core(0).failure().ok());
+  EXPECT_TRUE(write(0, Transaction().put("k", "v")).ok());
 }
 
 // A scan can continue at any node that orders its keys as the cluster does.
@@ -105,50 +137,6 @@ TEST_F(Levels, KeysAreInOneOrderFromTheFoundingOn) {
   ASSERT_TRUE(village_->until([&] { return village_->all_ok(); }));
   EXPECT_EQ(village_->order(0), village_->order(1));
   EXPECT_EQ(village_->order(0), village_->order(2));
-  for (size_t of : {0U, 1U, 2U}) EXPECT_FALSE(village_->member(village_->leader(), of).own_order);
-}
-
-TEST_F(Levels, KeysGetOneOrderAsNodesAreStartedAgain) {
-  start({kOld, kOld, kOld});
-  for (size_t at : {0U, 1U, 2U}) replace(at, kNew);
-  const auto told = [&](size_t of) { return village_->member(village_->leader(), of).own_order; };
-  village_->run(1s);
-  for (size_t of : {0U, 1U, 2U}) EXPECT_TRUE(told(of)) << "each has one of its own";
-  ASSERT_TRUE(raise(1).ok());
-  const size_t leader = village_->leader();
-  const size_t one = (leader + 1) % 3, two = (leader + 2) % 3;
-  ASSERT_TRUE(village_->until([&] { return told(one) && told(two); }));
-  EXPECT_FALSE(told(leader));
-  EXPECT_TRUE(village_->member(one, one).own_order);
-
-  replace(one, kNew);
-  village_->run(1s);
-  EXPECT_FALSE(told(one));
-  EXPECT_TRUE(told(two));
-  EXPECT_EQ(village_->order(one), village_->order(leader));
-  EXPECT_NE(village_->order(two), village_->order(leader));
-}
-
-TEST_F(Levels, RiseByThemselvesWhenNobodyWasOlderForLong) {
-  start({kNew, kOld, kNew});
-  village_->set_evict_after(1s);
-  for (size_t at : {0U, 1U, 2U}) replace(at, kNew);
-  EXPECT_TRUE(all_have(kOld));
-  EXPECT_TRUE(village_->until([&] { return all_have(kNew); }));
-}
-
-TEST_F(Levels, TheWaitToRaiseTheLevelSurvivesFailovers) {
-  start({kNew, kLevelOne, kNew});
-  village_->set_evict_after(2s);
-  for (size_t at : {0U, 2U, 1U}) replace(at, kNew);
-  for (int i = 0; i < 6; ++i) {
-    const size_t next = (village_->leader() + 1) % 3;
-    village_->core(next).operate(village_->now(), AdminKind::kTransfer, "n" + std::to_string(next),
-                                 village_->now() + 1s, [](const Status&) {});
-    village_->run(500ms);
-    ASSERT_EQ(village_->leader(), next);
-  }
-  EXPECT_TRUE(all_have(kNew));
 }
 
 TEST_F(Levels, ATooOldNodeIsRefusedWithoutHarm) {
@@ -159,13 +147,27 @@ TEST_F(Levels, ATooOldNodeIsRefusedWithoutHarm) {
   village_->start(2);
   const auto told = [&] {
     return status(2).waiting_for ==
-           "the cluster needs ram 0.6 on all nodes; n2 holds level 0; start it without "
+           "the cluster needs ram 0.6 on all nodes; n2 holds level 4; start it without "
            "--hold-level";
   };
   ASSERT_TRUE(village_->until(told));
   village_->run(2s);
   EXPECT_TRUE(told());
   EXPECT_TRUE(write(0, Transaction().put("k", "v")).ok());
+}
+
+TEST(LevelWatch, ALevelSettlesOnceAllNodesHaveSupportedItForLongEnough) {
+  constexpr Level kNext{static_cast<uint8_t>(kLevelOfThis) + 1};
+  LevelWatch watch(10s);
+  watch.look(Instant(1s), kNext);
+  watch.look(Instant(5s), kLevelOfThis);  // a node is rolled back
+  watch.look(Instant(6s), kNext);
+  watch.look(Instant(9s), kNext);
+  EXPECT_LT(watch.settled(Instant(15s)), kNext);
+  EXPECT_EQ(watch.settled(Instant(16s)), kNext);
+  watch.hold_until(Instant(20s));  // a new leader has not heard the joiners yet
+  EXPECT_LT(watch.settled(Instant(19s)), kNext);
+  EXPECT_EQ(watch.settled(Instant(20s)), kNext);
 }
 
 }  // namespace

@@ -537,7 +537,8 @@ TEST_F(NodeCoreMembers, NothingElseIsCarriedForAStranger) {
     return Peer{village.id(at), "n" + std::to_string(at) + ":1"};
   };
   const Peer nobody{stranger, "nowhere:1"};
-  const JoinRequest wants_in{encode_description({"n9", "nowhere:1", "", ""}), LogIndex()};
+  const JoinRequest wants_in{encode_description({"n9", "nowhere:1", "", "", kLevelOfThis}),
+                             LogIndex()};
   EXPECT_EQ(answers(carrier, nobody, Ping{}), 0u) << "but it is heard";
 
   // To the leader.

@@ -71,8 +71,7 @@ class RelayTest : public ::testing::Test {
     cluster.core(sender).link_up(cluster.now(), address_of(carrier));
   }
 
-  // At level 0 a node writes no records of its own accord, which could reveal a loss as a gap.
-  Village cluster{kNodes, {}, std::vector<Level>(kNodes, kLevelZero)};
+  Village cluster{kNodes};
   size_t leader = 0;
   size_t follower = 0;
 };

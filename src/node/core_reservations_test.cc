@@ -21,10 +21,7 @@ constexpr Duration kLongest = 50ms;
 constexpr Duration kFewRoundTrips = 8ms;
 
 struct Cluster {
-  explicit Cluster(CoreLimits limits = {}, const std::vector<Level>& levels = {})
-      : village(3, limits, levels) {
-    await_ok();
-  }
+  explicit Cluster(CoreLimits limits = {}) : village(3, limits) { await_ok(); }
 
   struct Reserved {
     size_t at = 0;
@@ -330,16 +327,6 @@ TEST(CoreReservations, LongOnesThatAreWastedDoNotHoldUpWritesAgainAndAgain) {
 TEST(CoreReservations, ARefusalSaysWhy) {
   Cluster current;
   EXPECT_THAT(current.await(current.ask(0, 2, 3s).ended).message(), HasSubstr("too little time"));
-
-  Cluster cluster({}, {kLevelThree, kLevelTwo, kLevelThree});
-  const Status too_long = cluster.await(cluster.ask(cluster.first, 2, 34ms).ended);
-  EXPECT_EQ(too_long.code(), Code::kInvalid);
-  EXPECT_THAT(too_long.message(), HasSubstr("at most 33 ms (a third of --failover-after)"));
-
-  Cluster old({}, {kLevelTwo, kLevelOne, kLevelTwo});
-  const Status too_old = old.await(old.ask(0).ended);
-  EXPECT_EQ(too_old.code(), Code::kUnavailable);
-  EXPECT_THAT(too_old.message(), HasSubstr("on all nodes"));
 }
 
 }  // namespace core_reservations_test

@@ -169,20 +169,18 @@ std::optional<std::string> Admission::permit_leave(Instant now, NodeId member,
     const Obstacle obstacle = rules_.obstacle_of(now, server);
     if (obstacle == Obstacle::kNone) return true;
     // A disk that has stopped altogether does count.
-    const bool is_current = !replica.is_leader() || server.id == replica.id() ||
+    const bool is_current = server.id == replica.id() ||
                             replica.match(server.id) >= replica.commit() ||
                             keeps_up(server.id, replica);
     return has_bad_disk && obstacle == own && is_current;
   };
   const auto has_answered = [&](const Server& server) {
     if (rules_.obstacle_of(now, server) == Obstacle::kUnreachable) return false;
-    if (!replica.is_leader()) return now - asked >= timeouts.silence + timeouts.missed_heartbeats;
     return server.id == replica.id() ||
            (was_heard(server.id) && last_heard(server.id) - asked > timeouts.heartbeat);
   };
   const auto is_up = [&](const Server& server) {
     if (!has_answered(server) || !may_be_up(server)) return false;
-    if (!replica.is_leader()) return true;
     if (leaving(server.id)) return false;
     // A message can arrive long after its sender has died. Only an echo shows when it was sent.
     if (server.id != replica.id() && echo_of(server.id) < asked) return false;

@@ -33,7 +33,7 @@ std::string address_of(const std::string& name) {
 
 std::string description_of(const std::string& name, std::string address = {}) {
   if (address.empty()) address = address_of(name);
-  return encode_description({name, address, "", "0.1.0"});
+  return encode_description({name, address, "", "0.9.0", kLevelOfThis});
 }
 
 // The members n1, n2, ... of one group, ids 1, 2, ...; the first leads. Messages arrive at once.
@@ -302,7 +302,7 @@ class FullCluster : public AdmissionTest {
  protected:
   void found_full(Duration owner_timeout) {
     group_ = std::make_unique<Group>(3, kMembersMax - 3, [](const std::string& name) {
-      MemberDescription member{name, address_of(name), "", "0.1.0"};
+      MemberDescription member{name, address_of(name), "", "0.9.0", kLevelOfThis};
       member.disk = name == "n5";
       member.disk_pending = name == "n6";
       member.is_copy = name == "n7";
@@ -419,7 +419,7 @@ TEST_F(FullCluster, ARefusalIsLoggedOnceForEachJoiner) {
 
 TEST_F(AdmissionTest, WithTwoVotersTheLastPlaceIsForANodeThatMayVote) {
   found(2, kMembersMax - 3);
-  MemberDescription pod{"pod", address_of("pod"), "", "0.1.0"};
+  MemberDescription pod{"pod", address_of("pod"), "", "0.9.0", kLevelOfThis};
   pod.non_voting = true;
   EXPECT_THAT(ask(100, encode_description(pod)).reason, HasSubstr("a place for a third voter"))
       << "a pod took it";
@@ -431,7 +431,7 @@ TEST_F(AdmissionTest, NoPlaceIsKeptForAVoterBeyondMaxVoters) {
   found(2, kMembersMax - 3);
   admission_ = Admission({.voters_max = 2, .timeouts = Timeouts(kSilence)});
   admission_.restart(group_->now);
-  MemberDescription pod{"pod", address_of("pod"), "", "0.1.0"};
+  MemberDescription pod{"pod", address_of("pod"), "", "0.9.0", kLevelOfThis};
   pod.non_voting = true;
   EXPECT_EQ(ask(100, encode_description(pod)).kind, JoinAnswer::Kind::kFetch);
 }

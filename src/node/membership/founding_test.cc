@@ -83,7 +83,8 @@ class Town {
     Founding::Self self;
     self.id = house.id;
     self.address = address;
-    self.description = encode_description({name.empty() ? address : name, address, "", "1"});
+    self.description =
+        encode_description({name.empty() ? address : name, address, "", "1", kLevelOfThis});
     self.list = list;
     self.known = std::move(known);
     if (named_ && list.front() == kName) {
@@ -268,7 +269,7 @@ TEST(Founding, WhoseOwnAddressLeadsElsewhereSaysSo) {
   Founding::Self self;
   self.id = NodeId(1);
   self.address = "a";
-  self.description = encode_description({"a", "a", "", "1"});
+  self.description = encode_description({"a", "a", "", "1", kLevelOfThis});
   self.list = {"b"};
   self.ask_every = kAskEvery;
   self.complain_every = 10s;
@@ -310,7 +311,7 @@ TEST(Founding, OfTwoProposalsNeitherWaitsForWhoAcceptedTheOther) {
   NoLog log;
   std::map<std::string, std::string> descriptions;
   for (const char* name : {"a", "b", "c"}) {
-    descriptions[name] = encode_description({name, name, "", "1"});
+    descriptions[name] = encode_description({name, name, "", "1", kLevelOfThis});
   }
   std::vector<FoundingNote> sent;
   Founding::Self self;
@@ -587,7 +588,7 @@ TEST(FoundingByName, AnAddressIsAskedBeforeAnythingIsFoundedWithoutIt) {
   Founding::Self self;
   self.id = NodeId(1);
   self.address = "a";
-  self.description = encode_description({"a", "a", "", "1"});
+  self.description = encode_description({"a", "a", "", "1", kLevelOfThis});
   self.list = {kName};
   self.names = {kName};
   self.expect = 1;

@@ -146,30 +146,6 @@ TEST_F(RecoverySurvey, ALeavingNodeContinuesOnlyIfNoSurvivorStays) {
   EXPECT_THAT(refusal(), HasSubstr("n4 has the most data, but it is leaving"));
 }
 
-TEST_F(RecoverySurvey, AnOlderVersionWithMoreIsNamedUnlessANewerOneHasAsMuch) {
-  Recovery::Survivor old = with_log(3, 11);
-  old.legacy = true;
-  hear(98, old);
-  EXPECT_THAT(refusal(), HasSubstr("the node at far:1 has more of the log"));
-  EXPECT_THAT(refusal(), HasSubstr("recover there"));
-  EXPECT_EQ(verdict().best, NodeId(98));
-  hear(99, with_log(3, 11));
-  EXPECT_EQ(verdict().kind, Decision::kDelegate);
-  EXPECT_EQ(verdict().best, NodeId(99));
-}
-
-TEST_F(RecoverySurvey, WaitsWhileAnOlderVersionMayContinueByItself) {
-  Recovery::Survivor old = with_log(3, 9);
-  old.legacy = true;
-  old.report.answer.recovering = true;
-  hear(3, old);
-  EXPECT_EQ(verdict(7).kind, Decision::kWait);
-  EXPECT_THAT(refusal(8), HasSubstr("n3 is being recovered"));
-  old.report.answer.recovering = false;
-  hear(3, old);
-  EXPECT_EQ(verdict(7).kind, Decision::kContinue);
-}
-
 TEST_F(RecoverySurvey, OnlyAnswersToThisSurveyCount) {
   Recovery::Survivor other = with_log(9, 99);
   other.report.addresses = {"beyond:1"};

@@ -253,6 +253,8 @@ TEST(PeerMessage, GoldenBytes) {
             "0c");
 }
 
+constexpr std::array<char, 5> kRetiredKinds = {22, 28, 30, 31, 32};
+
 // The kind and body of each message of all_kinds(). ReadsBackWhatItWrote decodes the same bytes.
 TEST(PeerMessage, GoldenBytesOfEveryKind) {
   std::vector<std::string> written;
@@ -298,17 +300,12 @@ TEST(PeerMessage, GoldenBytesOfEveryKind) {
       "13 05 03776879",
       "14 6672616d65",
       "15 05",
-      "16 05 01 00 01 03 09",
       "17 0500000000000000 0600000000000000",
       "18 05 0300000000000000 09 8004 8008 46",
       "19 03 28 07",
       "1a 05",
       "1b 03 7011010000000000",
-      "1c 03",
       "1d 03 09",
-      "1e 01 ac02 ad02 02 05 01 01 026e2a 01 8407 02 00 046e657773 02 02 046e657773 03",
-      "1f ac02",
-      "20 03 09",
       "21 85808080808080808001 00 00 01 03 09 026e31 01 06 02 03613a31 03623a32",
       "22 06 01",
       "23 06 01 097265636f7665726564",
@@ -349,7 +346,22 @@ TEST(PeerMessage, GoldenBytesOfEveryKind) {
       "44 ac02"};
   for (std::string& bytes : golden) std::erase(bytes, ' ');
   EXPECT_EQ(written, golden);
-  EXPECT_EQ(kinds.size(), std::variant_size_v<PeerMessage>) << "each kind needs golden bytes";
+  EXPECT_EQ(kinds.size() + kRetiredKinds.size(), std::variant_size_v<PeerMessage>)
+      << "each kind needs golden bytes";
+}
+
+TEST(PeerMessage, ARetiredKindIsDroppedLikeAnUnknownOne) {
+  const auto decodes = [](char kind, std::string_view body) {
+    const SharedBytes heading = flat(encode_frame(kHeading, StableDemand{}));
+    std::string bytes(heading.view());
+    bytes.back() = kind;
+    return decode_frame(SharedBytes(bytes + std::string(body))).has_value();
+  };
+  ASSERT_TRUE(decodes(DataDropped::kKind, "\x03"));
+  for (const char kind : kRetiredKinds) {
+    EXPECT_FALSE(decodes(kind, "")) << int{kind};
+    EXPECT_FALSE(decodes(kind, "\x03")) << int{kind};  // the body that 0.9.0 sends with kind 28
+  }
 }
 
 template <class... Enumerators>

@@ -228,13 +228,6 @@ void Peers::reply_as(ClusterId cluster, const std::string& address, const Headin
   network_.send(address, lane_of(message), encode_frame(back, message));
 }
 
-void Peers::fit_to_destination(Heading& heading) const {
-  const NodeId to = heading.destination;
-  if (const NodeId heard = incarnations_.incarnation_of(to); heard != to) {
-    heading.destination_incarnation = heard;
-  }
-}
-
 void Peers::post_to(NodeId node, const PeerMessage& message, Via via) {
   const std::string address = address_of(node);
   const auto way = ways_.find(node);

@@ -152,10 +152,12 @@ class Peers {
   void note_stranger(Instant now, const Peer& from);
   Heading heading_to(ClusterId cluster, NodeId to) const {
     Heading heading{cluster, self_, to, resumed_incarnation_, starts_};
-    if (resumed_incarnation_ || !incarnations_.empty()) fit_to_destination(heading);
+    if (incarnations_.empty()) return heading;
+    if (const NodeId heard = incarnations_.incarnation_of(to); heard != to) {
+      heading.destination_incarnation = heard;
+    }
     return heading;
   }
-  void fit_to_destination(Heading& heading) const;
   bool proves_direct_link(const PeerMessage& message) const;
   NodeId trial_carrier(const std::vector<NodeId>& near) const;
   void answer_through(Instant now, NodeId source, NodeId by);

@@ -2,7 +2,6 @@
 //
 // The leader measures the progress and the delay of each node, about once per heartbeat. It then
 // withholds messages, leases or backpressure, or hands over, so safety does not depend on this.
-// Nothing happens below level 3.
 //
 // availability.cc measures progress, availability_delay.cc delay, and availability_probe.cc what
 // reaches the leader. availability_report.cc tells the other nodes and the operator.
