@@ -135,9 +135,9 @@ class Admission {
     const auto leaver = leaving_.find(node);
     return leaver != leaving_.end() && leaver->second.when == Leaving::kSoon;
   }
-  // Why `member` must not begin to leave; empty: it may. Nothing: it has to ask again. A node that
-  // does not lead judges by the leader's reports, and waits long enough for them to show a failure.
-  // `echo_of`: the latest of a leader's own times that a member has sent back.
+  // Why `member` must not begin to leave; empty: it may. Nothing: it has to ask again.
+  // `echo_of`: the latest of a leader's own times that a member has sent back. Requires: this node
+  // leads.
   std::optional<std::string> permit_leave(Instant now, NodeId member,
                                           const consensus::Replica& replica,
                                           FunctionRef<Instant(NodeId)> echo_of);

@@ -1,14 +1,9 @@
 // What all members know of one another, besides ids and votes: it travels in the configuration that
 // consensus agrees on, so that there is one list of members and not two.
 //
-// What a member understands stands behind its version: `0.2.0+level.1`, or `0.2.0+hold.0` if it was
-// told to hold back; and then how much data it may take: `0.2.0+level.1.memory.4294967296`. Nodes
-// of level 0 say nothing, and take what others say for text. A non-voting node says so before its
-// level, where ram 0.2 reads it as a part of the version: `0.3.0+non-voting+level.2`. Before
-// that comes `+disk`, if the member's id is on its disk, or `+pending` if it is not there yet.
-// Before those comes `+own.16777216` or `+new.16777216`, if the member's own memory limit does not
-// apply. Directly after the version number come `+r` for --no-read-lease and `+a` for
-// --avoid-leading, on a node that may vote. Earlier releases read them as a part of the version.
+// A member's attributes are suffixes of its version, which a node that does not know one reads as
+// a part of the version: `0.9.0+disk+level.5.memory.4294967296`. docs/formats/peer.md lists them in
+// their order. A text without `+level.N` or `+hold.N` has level 0.
 //
 // Values; pure functions.
 #pragma once
