@@ -1,4 +1,4 @@
-"""Pipelined transactions and blocking pops, which share commits, on three real nodes."""
+"""Pipelined writes, transactions and blocking pops, which share commits, on three real nodes."""
 
 import collections
 import concurrent.futures
@@ -56,6 +56,8 @@ class SharedCluster(BlockingCase):
         self.client.call("RPUSH", "q", *range(500))
         for commands, last in (("HINCRBYFLOAT h{0} f {0},", b"499"),
                                ("MULTI,ZADD z 1 m{0},ZCARD z,EXEC,", [1, 500]),
+                               ("SET k{0} {0} NX GET,", None),
+                               ("SET k{0} new IFEQ {0} GET,", b"499"),
                                ("BLPOP q 0,", [b"q", b"499"])):
             with self.subTest(commands):
                 before = self.node.status()
@@ -146,6 +148,8 @@ class SharedCluster(BlockingCase):
         self.addCleanup(self.node.ask, "CONFIG", "SET", "maxmemory", limit)
         replies = pipeline(self.client, "COPY a d,DEL b,MULTI,SET e 1,EXEC,MULTI,DEL c,EXEC")
         self.assertEqual([str(replies[at])[:3] for at in (0, 1, 4, 7)], ["OOM", "1", "OOM", "[1]"])
+        replies = pipeline(self.client, "SET d 1 NX GET,DEL a,SET e 1 IFNE 1 GET,EXISTS d e")
+        self.assertEqual([str(reply)[:3] for reply in replies], ["OOM", "1", "OOM", "0"])
 
 
 Taken = collections.namedtuple("Taken", "number begun ended")

@@ -88,16 +88,6 @@ TEST_F(Commands, SetNxGetAnswersTheValueThatWasInItsWay) {
   EXPECT_EQ(one.replies(), "$3\r\nold\r\n$-1\r\n");
 }
 
-// Members of version 0.1 know no steps.
-TEST_F(Commands, SetNxGetWorksWhereTheLogRefusesSteps) {
-  for (const char* expected : {"$-1\r\n", "$1\r\n1\r\n"}) {
-    fake_node().write_status = [is_first = true]() mutable {
-      return std::exchange(is_first, false) ? Status::invalid("needs ram 0.2") : Status();
-    };
-    EXPECT_EQ(ask("SET a 1 NX GET"), expected);
-  }
-}
-
 TEST_F(Commands, CountUpAndDown) {
   EXPECT_EQ(ask("INCR n"), ":1\r\n");
   EXPECT_EQ(ask("INCRBY n 41"), ":42\r\n");

@@ -75,13 +75,13 @@ void set(WriteCall& call, Reply& error) {
   std::optional<Until> end;
   if (!parse_set(call.words, 3, options, error) || !read_end(call, options.end, end, error)) return;
   // A failed NX or IFEQ would discard the value that GET has read, so the two are separate steps.
-  call.has_steps = options.get && (options.absent || options.condition);
-  if (call.has_steps) call.batch.get(call.table, key).step();
+  const bool gets_first = options.get && (options.absent || options.condition);
+  if (gets_first) call.batch.get(call.table, key).step();
   if (options.absent) call.batch.if_absent(call.table, key);
   if (options.present) call.batch.if_present(call.table, key);
   if (options.condition) options.condition->add_to(call);
   // A failed XX means that there was no value.
-  if (options.get && !call.has_steps) call.batch.get(call.table, key);
+  if (options.get && !gets_first) call.batch.get(call.table, key);
   put_until(call, key, call.words[2], end, options.keep);
   call.answer = options.get ? answer_old_value : answer_ok_or_null;
 }

@@ -195,7 +195,8 @@ using ReadHandler = void (*)(ReadCall& call, Reply& reply);
 
 struct UpdateCall;
 
-// Writes the reply to a committed write. `result` covers only the command's own operations.
+// Writes the reply to a committed write. `result` covers only the command's own operations. If
+// the handler has called batch.step(), its outcome and answers are those of the operations before.
 using AnswerWriter = void (*)(const BatchResult& result, Reply& reply);
 
 struct WriteCall {
@@ -214,8 +215,6 @@ struct WriteCall {
   uint64_t* list_growth = nullptr;
 
   // Set by the handler.
-  // The handler has called batch.step(). `answer` gets the result of what came before that.
-  bool has_steps = false;
   // The write would take too long in the log or on the loop. The handler has done nothing else,
   // and is called again on a worker's Attempt. Requires: `node` or `attempt_on_loop` is not null.
   bool needs_attempt = false;

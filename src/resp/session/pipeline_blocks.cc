@@ -6,8 +6,6 @@
 #include <string_view>
 #include <utility>
 
-#include "base/level.h"
-#include "ram/detail.h"
 #include "resp/registry/command_table.h"
 #include "resp/registry/key_words.h"
 #include "resp/session/connection.h"
@@ -105,8 +103,7 @@ bool Pipeline::fits_the_log(const Transaction& block, bool is_behind) const {
   }
   // One value fits into a transaction, whatever earlier writes make of it.
   return writes && bytes <= kPipelinedBlockBytesMax && (values <= 1 || !may_grow) &&
-         (taken_values <= 1 || taken_bytes <= kPipelinedTakenBytesMax) &&
-         Level{Detail::level(now)} >= kLevelTwo;
+         (taken_values <= 1 || taken_bytes <= kPipelinedTakenBytesMax);
 }
 
 void Pipeline::enqueue_block(const Command& exec, Words words,

@@ -5,9 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/level.h"
 #include "base/limits.h"
-#include "ram/detail.h"
 #include "resp/exec/on_attempt.h"
 #include "resp/exec/script_runner.h"
 #include "resp/registry/command_table.h"
@@ -89,8 +87,7 @@ bool Pipeline::may_group() const {
   // The revisions within a commit are not known, and CLIENT CACHING is meant for one request.
   const TrackingState* const tracked = client_.tracked.get();
   if (tracked != nullptr && (tracked->no_loop || tracked->caching)) return false;
-  return !front_.monitors().are_on() && !front_.server().redirect()->has_begun() &&
-         Level{Detail::level(front_.node().moment())} >= kLevelTwo;
+  return !front_.monitors().are_on() && !front_.server().redirect()->has_begun();
 }
 
 // The checks of dispatch() that depend on the request. One that fails ends the group, and

@@ -376,7 +376,7 @@ void Pipeline::check_reads(size_t first, size_t first_word) {
   if (queue_.empty()) list_growth_ = 0;
   const WriteCall call = run_write(command, context(front_.key_events()), client_.table, words,
                                    batch, to, &list_growth_);
-  if (call.needs_attempt || call.answer == nullptr || call.has_steps) std::exchange(batch, Batch());
+  if (call.needs_attempt || call.answer == nullptr) std::exchange(batch, Batch());
   if (call.needs_attempt) return dispatch_alone(command, words);
   if (call.answer == nullptr) {
     if (!queue_.empty()) return false;
@@ -385,9 +385,6 @@ void Pipeline::check_reads(size_t first, size_t first_word) {
       return true;
     });
   }
-  // Members of version 0.1 do not support steps. A transaction can fall back to operations that
-  // they support.
-  if (call.has_steps) return dispatch_alone(command, words);
   const uint32_t index = connection_.commit(batch, parser_.size());
   enqueue({.command = &command,
            .kind = Kind::kWrite,

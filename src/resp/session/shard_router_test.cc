@@ -159,6 +159,12 @@ TEST_F(ShardRouting, WritesThatAreOvertakenAreRedirectedInOrder) {
   EXPECT_THAT(ask("INFO errorstats"), HasSubstr("MOVED:count=2"));
 }
 
+TEST_F(ShardRouting, ConditionalSetsWithGetThatAreOvertakenAreRedirectedInOrder) {
+  expect_overtaken(
+      "SET b 1 NX GET\r\nSET a 1 NX GET\r\nSET {a}text y IFEQ x GET\r\nSET b 2 NX GET\r\n",
+      "$-1\r\n" + kMovedA + kMovedA + "$1\r\n1\r\n");
+}
+
 TEST_F(ShardRouting, AReadIsCheckedAfterItsBarrier) {
   expect_overtaken("GET {a}text\r\nGET b\r\nWATCH d\r\nMULTI\r\nINCR b\r\nEXEC\r\n",
                    kMovedA + "$-1\r\n" + kMovedD + "+OK\r\n+QUEUED\r\n*1\r\n:1\r\n");

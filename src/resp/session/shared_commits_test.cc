@@ -1,4 +1,5 @@
-// Pipelined MULTI blocks, optimistic commands and blocking pops, which share commits.
+// Pipelined MULTI blocks, conditional SETs, optimistic commands and blocking pops, which share
+// commits.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -86,6 +87,67 @@ TEST_F(SharedCommits, RenamesAreDecidedInTheLog) {
   EXPECT_EQ(run("MGET b c,"), "*2 $1 2 $1 3 ");
 }
 
+TEST_F(SharedCommits, ConditionalSetsWithGetSeeTheEarlierOnes) {
+  const uint64_t before = revision();
+  EXPECT_EQ(run("SET a 1 NX GET,SET a 2 NX GET,SET a 3 IFEQ 2 GET,SET a 4 IFEQ 1 GET,"
+                "SET a 5 IFNE 4 GET,SET b 6 IFEQ 4 GET,SET b 7 IFNE 4 GET"),
+            "$-1 $1 1 $1 1 $1 1 $1 4 $-1 $-1 ");
+  EXPECT_EQ(round_trips_, 1U);
+  EXPECT_EQ(revision() - before, 3U);
+  EXPECT_EQ(run("GET c,SET c 8 NX GET,MGET a b c"), "$-1 $-1 *3 $1 4 $1 7 $1 8 ");
+}
+
+TEST_F(SharedCommits, AConditionalSetWithGetFailsAlone) {
+  const std::string wrong_type = "-" + std::string(kWrongType) + " ";
+  run("RPUSH list x");
+  EXPECT_EQ(run("SET a 1 NX GET,SET list 1 NX GET,SET list 1 IFNE x GET,SET a 2 IFEQ 1 GET"),
+            "$-1 " + wrong_type + wrong_type + "$1 1 ");
+  EXPECT_EQ(round_trips_, 1U);
+  const Status full(Code::kOutOfMemory, "full");
+  fail_writes({Status(), full});
+  EXPECT_EQ(run("SET b 1 NX GET,SET c 1 NX GET,SET d 1 NX GET"),
+            "$-1 -" + error_line(full) + " $-1 ");
+  EXPECT_EQ(run("TYPE list,MGET a b c d"), "+list *4 $1 2 $1 1 $-1 $1 1 ");
+}
+
+TEST_F(SharedCommits, AConditionalSetWithGetChangesTheTtlOnlyIfItWrites) {
+  run("SET a 1 NX GET EX 10,SET a 2 NX GET EX 20,SET a 2 IFEQ 2 GET,"
+      "SET b 1 NX GET EX 30,SET b 2 IFEQ 1 GET KEEPTTL,SET c 1 NX GET EX 40,SET c 2 IFEQ 1 GET");
+  EXPECT_EQ(round_trips_, 1U);
+  EXPECT_EQ(run("TTL a,TTL b,TTL c"), ":10 :30 :-1 ");
+  pass(std::chrono::seconds(11));
+  EXPECT_EQ(run("SET a 3 NX GET,SET b 3 NX GET,TTL a"), "$-1 $1 2 :-1 ");
+}
+
+TEST_F(SharedCommits, AConditionalSetWithGetNotifiesOnlyIfItWrites) {
+  TestClient& listener = connect();
+  TestClient& cache = connect();
+  run("MSET a 1 b 1,CONFIG SET notify-keyspace-events EA");
+  ask(listener, "SUBSCRIBE __keyevent@0__:set\r\n");
+  ask(cache, "HELLO 3\r\nCLIENT TRACKING ON\r\nMGET a b c\r\n");
+  run("SET a 2 NX GET,SET b 2 IFEQ 1 GET,SET c 2 IFEQ 1 GET");
+  settle();
+  EXPECT_EQ(listener.replies(), request({"message", "__keyevent@0__:set", "b"}));
+  EXPECT_EQ(cache.replies(), ">2\r\n$10\r\ninvalidate\r\n" + request({"b"}));
+}
+
+TEST_F(SharedCommits, AConditionalSetWithGetInvalidatesItsOwnCacheUnlessNoLoop) {
+  run("HELLO 3,CLIENT TRACKING ON,GET a");
+  EXPECT_EQ(run("SET a 1 NX GET,SET a 2 NX GET"), "_ $1 1 >2 $10 invalidate *1 $1 a ");
+  run("CLIENT TRACKING OFF,CLIENT TRACKING ON BCAST NOLOOP");
+  EXPECT_EQ(run("SET b 1 NX GET,SET b 2 NX GET,SET a 2 IFEQ 1 GET"), "_ $1 1 $1 1 ");
+  EXPECT_EQ(round_trips_, 1U);
+  EXPECT_EQ(finish(), "");
+}
+
+TEST_F(SharedCommits, AConditionalSetWithGetNeedsTheRightsToReadAndWrite) {
+  run("MSET read 1 write 1,ACL SETUSER u on >p ~a %R~read %W~write +@all,AUTH u p");
+  const std::string denied =
+      "-NOPERM this user has no permissions to access one of the keys used as arguments ";
+  EXPECT_EQ(run("SET a 1 NX GET,SET write 2 NX GET,SET read 2 IFEQ 1 GET,SET a 2 NX GET,GET read"),
+            "$-1 " + denied + denied + "$1 1 $1 1 ");
+}
+
 TEST_F(SharedCommits, TakeOneRoundTripAndKeepTheirRevisions) {
   struct Case {
     std::string fill;
@@ -121,6 +183,9 @@ TEST_F(SharedCommits, HaveTheRepliesAndEventsOfRequestsThatAreSentOneByOne) {
                                            "COPY ? ? REPLACE,",
                                            "ZUNIONSTORE ? 2 ? ?,",
                                            "SET ? 1 EX 100,",
+                                           "SET ? 2 NX GET,",
+                                           "SET ? 3 IFEQ 1 GET EX 70,",
+                                           "SET ? 1 IFNE 2 GET KEEPTTL,",
                                            "INCR ?,",
                                            "DEL ? ?,",
                                            "RPUSH ? x y z,",
