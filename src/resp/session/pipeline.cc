@@ -66,7 +66,7 @@ void Pipeline::run(bool may_parse) {
 // The kernel is asked only where that matters, because it takes a system call.
 inline void Pipeline::end_burst_if_over() {
   if (unparsed_bytes() > 0 || client_.in_multi() || parser_.is_skipping()) return;
-  if ((burst_.is_overdue || burst_.is_stopped) && connection_.has_kernel_input()) return;
+  if (!burst_.is_on_time() && connection_.has_kernel_input()) return;
   burst_ = {};
   connection_.grant()->set_writes(false);
 }

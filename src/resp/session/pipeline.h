@@ -17,7 +17,7 @@
 //
 // A large request or reply needs memory first (pipeline_memory.cc). A read that is refused is
 // undone, and keeps its place in the queue until it can be repeated. A write that is refused stops
-// the requests behind it (pipeline_bursts.cc).
+// the requests behind it (burst.h).
 //
 // The reads of one key each that are parsed together share one check of the read lease. Most
 // reads that find the queue empty never enter it (direct_reads.h).
@@ -47,6 +47,7 @@
 #include "resp/registry/command.h"
 #include "resp/registry/run_memory.h"
 #include "resp/session/blocked_command.h"
+#include "resp/session/burst.h"
 #include "resp/session/client.h"
 #include "resp/session/conflicts.h"
 #include "resp/session/reply_buffer.h"
@@ -77,7 +78,7 @@ class Pipeline {
   // Whether nothing is under way, and unparsed() is a request or its start.
   bool is_at_request() const {
     return unparsed_bytes() > 0 && queue_.empty() && parser_.may_restart() && route_fence_ == 0 &&
-           !burst_.is_stopped;
+           !burst_.is_stopped();
   }
   std::string_view unparsed() const { return {input_.from(parsed_).data(), unparsed_bytes()}; }
   // Drops requests that DirectReads has answered. Requires: is_at_request().
@@ -135,7 +136,7 @@ class Pipeline {
   bool must_stop_waiting() const;
   // That command gets no memory.
   void note_refused();
-  void note_end_of_input() { burst_.is_given_up = burst_.is_overdue || burst_.is_stopped; }
+  void note_end_of_input() { burst_.on_end_of_input(); }
 
   // As in Subscriber.
   uint64_t under_way() const;
@@ -214,15 +215,6 @@ class Pipeline {
     bool is_running = false;
   };
 
-  // The requests since the connection last had nothing unanswered, no open MULTI and no input.
-  struct Burst {
-    uint64_t first_write = 0;  // the number that it has or will have in the queue; 0: none
-    Instant alone_at{};        // see awaits_next_request()
-    bool is_overdue = false;
-    bool is_stopped = false;   // a write was refused, so the remaining data commands are too
-    bool is_given_up = false;  // the input ended after one of those two
-  };
-
   static bool is_write(const Command& command) {
     return command.has(kWrite) || command.is<WriteHandler>() ||
            (runs_script(command) && !command.has(kReadonly));
@@ -286,12 +278,13 @@ class Pipeline {
   bool repeat_read_later(size_t bytes);
 
   // pipeline_bursts.cc
-  bool ignores_errors() const;
-  bool is_uploading() const;
-  void stop_burst();
+  Burst::Oldest oldest_request() const;
+  Burst::Facts burst_facts() const;
+  Burst::Request::Kind kind_in_burst(const Command& command) const;
+  void note_write_refused();
   // Whether it is too early to say that no request follows the current one.
   bool awaits_next_request();
-  // Whether the current request may start. Requires: the burst is overdue or stopped.
+  // Whether the current request may start. It may take a system call.
   Verdict admit_to_burst(const Command& command);
 
   // pipeline_blocks.cc

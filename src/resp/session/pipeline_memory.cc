@@ -59,7 +59,7 @@ Verdict Pipeline::admit(size_t bytes) {
 }
 
 [[gnu::noinline]] Verdict Pipeline::admit_request(const Command& command, Words words) {
-  if (burst_.is_overdue || burst_.is_stopped) {
+  if (!burst_.is_on_time()) {
     const Verdict verdict = admit_to_burst(command);
     if (verdict != Verdict::kGranted) return verdict;
   }
@@ -176,7 +176,7 @@ bool Pipeline::resume_scripts(Queued& queued) {
     }
     const Deferred& next = rest.scripts->commands[rest.next];
     const Verdict verdict =
-        burst_.is_stopped ? Verdict::kRefused : connection_.ask_for_run(rest.bytes_wanted);
+        burst_.is_stopped() ? Verdict::kRefused : connection_.ask_for_run(rest.bytes_wanted);
     if (verdict == Verdict::kWaits) return false;
     const size_t wanted = std::exchange(rest.bytes_wanted, 0);
     auto alone = std::make_shared<Transaction>();

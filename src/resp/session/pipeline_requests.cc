@@ -122,7 +122,7 @@ bool Pipeline::dispatch() {
       if (const Command* const skipped = find_command(parser_.skipped_name())) {
         front_.command_stats().rejected(*skipped);
         on_failed(*skipped, client_);
-        if (is_abandoned && is_write(*skipped)) stop_burst();
+        if (is_abandoned && is_write(*skipped)) note_write_refused();
       }
       return true;
     }
@@ -169,18 +169,18 @@ bool Pipeline::dispatch() {
     if (admission == Login::Admission::kRefused) on_rejected();
     return admission == Login::Admission::kRefused;
   }
-  if (burst_.first_write == 0 && is_write(*command)) {
-    burst_.first_write = scripts_ == nullptr ? number_ + 1 : number_;
+  if (!burst_.has_write() && is_write(*command)) {
+    burst_.on_first_write(scripts_ == nullptr ? number_ + 1 : number_);
     connection_.grant()->set_writes(true);
   }
-  if (parser_.size() > kSmallItemBytes || client_.transaction != nullptr || burst_.is_overdue ||
-      burst_.is_stopped || (!front_.memory().is_ample() && accesses_values(*command, words))) {
+  if (parser_.size() > kSmallItemBytes || client_.transaction != nullptr || !burst_.is_on_time() ||
+      (!front_.memory().is_ample() && accesses_values(*command, words))) {
     const Verdict verdict = admit_request(*command, words);
     if (verdict == Verdict::kWaits) return false;
     if (verdict == Verdict::kRefused) {
-      if (!reject(burst_.is_stopped ? kPipelineStopped : kNoClientMemory)) return false;
+      if (!reject(burst_.is_stopped() ? kPipelineStopped : kNoClientMemory)) return false;
       if (command->is<Exec>()) client_.transaction.reset();
-      if (command->is<Exec>() || is_write(*command)) stop_burst();
+      if (command->is<Exec>() || is_write(*command)) note_write_refused();
       return true;
     }
   }

@@ -46,7 +46,7 @@ bool Pipeline::dispatch_exec(const Command& command, Words words) {
   if (!queue_.empty() && !is_pipelined) return false;
   const std::shared_ptr<Transaction> transaction = std::move(client_.transaction);
   if (transaction->is_abandoned) {
-    stop_burst();
+    note_write_refused();
     return refuse_exec(
         "EXECABORT Transaction discarded because it stayed unfinished while its memory was needed; "
         "nothing was applied. Send it again, or give the node more memory");
