@@ -1,13 +1,19 @@
-// Cluster level 2 is frozen: the bytes of its records and snapshots, and what applying a record
-// does. Nodes of different versions apply the same log, so they must agree on every reply and
-// digest. The files in golden/ hold what the first release did (docs/formats/README.md).
+// The operations of level 2 are frozen: the bytes of their records, and what applying them does.
+// Nodes of different versions apply the same log, so they must agree on every reply and digest. The
+// files in golden/ hold what ram 0.9.0 does at level 3 (docs/formats/README.md).
+//
+// The two snapshots here have values that levels 0 to 2 built. A stored snapshot can have such
+// values for ever, although no record builds some of them any more.
 #include <memory>
 #include <set>
 #include <string>
+#include <string_view>
+#include <vector>
 
 #include <gtest/gtest.h>
 
 #include "machine/testing/golden_checks.h"
+#include "machine/testing/level_three_operations.h"
 #include "machine/testing/level_two_log.h"
 #include "tree/draft.h"
 
@@ -24,25 +30,15 @@ static_assert(value::kGuardedRowsMax == 10'000 && value::kStreamDeliveryEntriesM
 static_assert(value::kStreamDeliveryBytesMax == size_t{8} << 20);
 static_assert(tree::Draft::kEagerCutMax == 1'024);
 
-// One machine applies the log for all tests.
-struct Applied {
-  Applied() {
-    log.apply("raise", encode_raise(Transcript::kOrigin, kLevelTwo, 0x0807060504030201));
-    log.apply("silence", encode_silence(NodeId(8)));
-    log_level_two(log, node.machine());
-  }
-
-  Node node;
-  Transcript log{node.machine()};
-};
-
-Applied& applied() {
-  static Applied instance;
-  return instance;
-}
+constexpr uint64_t kOrder = 0x0807060504030201;
 
 TEST(LevelTwo, TheLogHasItsGoldenBytesRepliesAndDigests) {
-  expect_golden(golden_path("level-2-log.txt"), applied().log.lines);
+  Node node;
+  Transcript log(node.machine());
+  log.apply("raise", encode_raise(Transcript::kOrigin, kLevelThree, kOrder));
+  log.apply("silence", encode_silence(NodeId(8)));
+  log_level_two(log, node.machine());
+  expect_golden(golden_path("level-2-log.txt"), log.lines);
 }
 
 // If this fails for a new operation or flag, that belongs to a new level, with its own golden log.
@@ -50,24 +46,40 @@ TEST(LevelTwo, TheGoldenLogHasEveryOperationAndFlag) {
   expect_every_operation("level-2-log.txt", kLevelTwo, kLevelTwoOperations);
 }
 
-TEST(LevelTwo, TheSnapshotAfterTheLogHasItsGoldenItems) {
-  const SnapshotItems golden =
-      expect_golden_snapshot("level-2-snapshot.txt", applied().node.machine());
+// Raises the level to 3, and leaves the clocks as they are.
+void raise_to_three(Node& node) {
+  std::string raise = encode_raise(Transcript::kOrigin, kLevelThree, kOrder);
+  stamp_record(raise, node.machine().time(), node.machine().elapsed());
+  ASSERT_TRUE(node.apply(raise));
+}
+
+TEST(LevelTwo, TheGoldenSnapshotIsThatOfTheLogAtLevelTwoAndARaise) {
+  Node node;
+  Transcript log(node.machine());
+  log.apply("raise", encode_raise(Transcript::kOrigin, kLevelTwo, kOrder));
+  log.apply("silence", encode_silence(NodeId(8)));
+  log_level_two(log, node.machine());
+  raise_to_three(node);
+  store::Store store(2);
+  StateLoader loader(store);
+  for (const std::string& piece : golden_pieces("level-2-snapshot.txt")) {
+    ASSERT_EQ(loader.add(piece).message(), "") << "digest " << node.machine().digest();
+  }
+  EXPECT_EQ(loader.take()->digest(), node.machine().digest());
+}
+
+TEST(LevelTwo, TheGoldenSnapshotIsWrittenAsItWasRead) {
+  store::Store store(2);
+  const std::unique_ptr<Machine> machine = load_golden("level-2-snapshot.txt", store);
+  const SnapshotItems golden = expect_golden_snapshot("level-2-snapshot.txt", *machine);
   EXPECT_EQ(golden.kinds, (std::set{1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11}));
   // A key order is never inline.
   EXPECT_EQ(golden.types, (std::set{0, 1, 2, 3, 4, 6, 0x10, 0x11, 0x12, 0x13, 0x14, 0x15, 0x16}));
 }
 
-TEST(LevelTwo, TheGoldenSnapshotLoadsAndRandomTransactionsHaveTheirGoldenEffect) {
+TEST(LevelTwo, RandomTransactionsOnTheGoldenSnapshotHaveTheirGoldenEffect) {
   store::Store store(2);
-  StateLoader loader(store);
-  for (const std::string& piece : golden_pieces("level-2-snapshot.txt"))
-    ASSERT_EQ(loader.add(piece).message(), "");
-  ASSERT_TRUE(loader.complete());
-  const std::unique_ptr<Machine> machine = loader.take();
-  EXPECT_EQ("  digest " + std::to_string(machine->digest()),
-            golden_lines(golden_path("level-2-log.txt")).back());
-
+  const std::unique_ptr<Machine> machine = load_golden("level-2-snapshot.txt", store);
   Transcript log(*machine);
   log.begin_measuring();
   Generator generator;
@@ -90,6 +102,109 @@ TEST(LevelTwo, TheGoldenSnapshotLoadsAndRandomTransactionsHaveTheirGoldenEffect)
   log.end_round("conditions on a score that stays the same");
   expect_golden(golden_path("level-2-random.txt"), log.rounds);
   store.check_invariants();
+}
+
+// ---- values that level 3 would store in another form ----
+
+TEST(OldValues, AreThoseThatLevelsZeroToTwoBuild) {
+  Node node;
+  node.run(Transaction().put("b0", filler(16'000)).in("emptied").put("k", "v"));
+  node.run(Transaction().append("b0", filler(1'000)).in("emptied").erase("k"));
+  ASSERT_EQ(node.machine().level(), kLevelZero);
+  Transcript log(node.machine());
+  log.apply("", encode_raise(Transcript::kOrigin, kLevelOne, kOrder));
+  log.run("", {Transaction().put_for("b1", "1", 900'000).append("b1", filler(20'000))});
+  log.apply("", encode_raise(Transcript::kOrigin, kLevelTwo, kOrder));
+  Strings numbers;
+  Strings scored;
+  for (int number = 399; number >= 0; --number) numbers.push_back(std::to_string(number));
+  for (int number = 0; number < 100; ++number) {
+    scored.insert(scored.end(), {score(number % 9), std::to_string(number)});
+  }
+  log.run("", {calls({{value::kSetAdd, "n0", Strings(numbers.end() - 48, numbers.end())},
+                      {value::kSetAdd, "n1", numbers},
+                      {value::kSortedSetAdd, "z0", scored}})});
+  const std::string last = value::id_bytes({static_cast<uint64_t>(log.wall() - 1), 0});
+  reset_keys(log, 'x');
+  for (const std::string key : {"x0", "x1"}) {
+    log.run("", {calls({{value::kStreamCreateConsumer, key, {"a", "b"}},
+                        {value::kStreamAdd, key, {"f", "4"}, value::kStreamAutoId},
+                        {value::kStreamErase, key, {last}},
+                        {value::kStreamDeliver, key, {"a", "a", ""}, 0, 1, 9'999}})});
+  }
+  raise_to_three(node);
+  expect_golden_snapshot("old-values-snapshot.txt", node.machine());
+}
+
+struct OldValue {
+  std::string_view key;
+  std::string_view families;  // of the operations that are meant for it
+  bool is_tree;
+  std::string_view what;
+};
+
+constexpr OldValue kOldValues[] = {
+    {"b0", "bp", false, "a string above 16 KiB without pages"},
+    {"b1", "bp", false, "the same with a TTL"},
+    {"n0", "sn", false, "48 integers that are not packed"},
+    {"n1", "sn", true, "400 integers in a tree"},
+    {"z0", "z", true, "a short sorted set in a tree"},
+    {"x0", "x", false, "a stream whose consumer counts as active, but has read nothing"},
+    {"x1", "x", true, "the same in a tree, with entries that are not packed"}};
+
+// Each operation that can name `old`, without flags and with each flag.
+std::vector<Transaction> each_operation_on(const OldValue& old, Generator& generator) {
+  std::vector<Transaction> all;
+  for (uint8_t number = 1; number <= 23; ++number) {
+    const auto kind = static_cast<OperationKind>(number);
+    if (!value::names_key(kind)) continue;
+    all.push_back(Transaction().operation({.kind = kind,
+                                           .table = "t",
+                                           .key = old.key,
+                                           .value = "7",
+                                           .delta = 1,
+                                           .until = {.ms = 9'000},
+                                           .owner = 1}));
+  }
+  all.push_back(calls({{value::kCapture, std::string(old.key)},
+                       {value::kLift, std::string(old.key)},
+                       {value::kPlace, "renamed"}}));
+  for (const ReleasedOperation& released : operations_up_to_level_three()) {
+    if (old.families.find(released.family) == std::string_view::npos) continue;
+    for (const uint32_t flag : {0U, 2U, 4U, 8U, 16U, 32U}) {
+      if ((released.flags & flag) != flag) continue;
+      for (const uint64_t repeats : {1U, 2U, 40U}) {
+        generator.append(all.emplace_back(), released,
+                         {.flags = flag, .table = "t", .key = old.key}, repeats);
+      }
+    }
+  }
+  return all;
+}
+
+// An edit may change the form of a value, so each operation starts from the snapshot.
+TEST(OldValues, EveryOperationOnThemHasItsGoldenEffect) {
+  store::Store store(2);
+  const std::unique_ptr<Machine> machine = load_golden("old-values-snapshot.txt", store);
+  Transcript all(*machine);
+  Generator generator;
+  generator.words = 500;
+  generator.wall = all.wall();
+  for (const OldValue& old : kOldValues) {
+    const store::Entry* const entry = store.find(*store.find_table("t"), store.key(old.key));
+    ASSERT_NE(entry, nullptr) << old.what;
+    EXPECT_EQ(entry->is_tree(), old.is_tree) << old.what;
+    for (const Transaction& transaction : each_operation_on(old, generator)) {
+      store::Store copy(3);
+      const std::unique_ptr<Machine> fresh = load_golden("old-values-snapshot.txt", copy);
+      Transcript log(*fresh);
+      log.run("", {transaction});
+      copy.check_invariants();
+      all.lines.insert(all.lines.end(), log.lines.begin(), log.lines.end());
+    }
+    all.end_round(std::string(old.what));
+  }
+  expect_golden(golden_path("old-values.txt"), all.rounds);
 }
 
 }  // namespace level_two_test
