@@ -43,12 +43,13 @@ void try_transaction(std::string_view bytes) {
   RAM_CHECK(encoded_again(again) == again);
 }
 
+// The machine starts at the lowest level, so that the record decides at which one it runs.
 void try_record(std::string_view bytes) {
   const bool good = check_record(bytes).ok();
   RAM_CHECK(!good || for_each_change(bytes, [](const Operation&) {}));
 
   store::Store store(1);
-  Machine machine(store, Parameters());
+  Machine machine(store, {.level = kLevelStoredMin});
   RAM_CHECK(machine.apply(LogIndex(1), bytes, nullptr, NodeId()) == good);
   machine.check_invariants();
   if (!good) return;

@@ -34,7 +34,7 @@ constexpr value::Now kNow{
 class Place : private ReplySink {
  public:
   explicit Place(uint64_t hash_seed = 1)
-      : slot_(std::make_unique<store::Store>(hash_seed)), machine_(slot_.current(), parameters()) {}
+      : slot_(std::make_unique<store::Store>(hash_seed)), machine_(slot_.current(), Parameters()) {}
 
   // The reply, without its revision.
   std::string apply(const std::string& transaction) {
@@ -75,11 +75,6 @@ class Place : private ReplySink {
   }
 
  private:
-  static Parameters parameters() {
-    Parameters parameters;
-    parameters.level = kLevelOfThis;
-    return parameters;
-  }
   void on_reply(Sequence, const value::Reply& reply) override { reply_ = without_revision(reply); }
   void on_gap(Sequence, Sequence) override { reply_ = "gap"; }
 

@@ -45,7 +45,7 @@ class Replica : private ReplySink {
   explicit Replica(uint64_t hash_seed, NodeId id = kOrigin)
       : id_(id),
         slot_(std::make_unique<store::Store>(hash_seed)),
-        machine_(slot_.current(), parameters()) {}
+        machine_(slot_.current(), Parameters()) {}
 
   // Returns the reply as the origin receives it, or as another node stores it.
   value::Reply apply(const Transaction& transaction) {
@@ -79,11 +79,6 @@ class Replica : private ReplySink {
   const Machine& machine() const { return machine_; }
 
  private:
-  static Parameters parameters() {
-    Parameters parameters;
-    parameters.level = kLevelTwo;
-    return parameters;
-  }
   void on_reply(Sequence, const value::Reply& reply) override { replies_.push_back(reply); }
   void on_gap(Sequence, Sequence) override { FAIL(); }
 

@@ -1,4 +1,4 @@
-// The features of level 1: expiry, steps, and raising the level.
+// Expiry, owners, steps, the order of keys, and raising the level.
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -66,9 +66,9 @@ TEST(MachineTables, AnEmptiedTableIsNone) {
   node.run(Transaction().in("job").clear(), 1);
   EXPECT_EQ(node.machine().tables().count(), 1u);
   node.run(Transaction().in("job").put_for("a", "1", 10), 1);
-  EXPECT_EQ(node.run(Transaction().in("job").with(Does::kExpire, "a"), 11), "r8 #1");
+  EXPECT_EQ(node.run(Transaction().in("job").with(Does::kExpire, "a"), 12), "r8 #1");
   EXPECT_EQ(node.machine().tables().count(), 1u);
-  node.run(Transaction().clear_all().in("job").put("a", "1"), 11);
+  node.run(Transaction().clear_all().in("job").put("a", "1"), 12);
   EXPECT_EQ(node.machine().tables().count(), 1u);
   EXPECT_EQ(node.value("job", "a"), "1");
   EXPECT_EQ(node.machine().digest(), node.recomputed_digest());
@@ -82,40 +82,6 @@ TEST(MachineTables, NewNamesAreTakenForEver) {
     node.run(Transaction().in(name).erase("a"), 1);
   }
   EXPECT_EQ(node.machine().tables().count(), 0u);
-}
-
-// Members of level 0 apply the same records, so all members keep empty tables until the level
-// rises.
-TEST(MachineTables, EmptyOnesOfLevelZeroGoWhenItRises) {
-  Node node;
-  for (const char* name : {"a", "b", "c"}) node.run(Transaction().in(name).put("k", "v"));
-  node.run(Transaction().in("b").erase("k"));
-  node.run(Transaction().in("a").clear());
-  EXPECT_EQ(node.machine().tables().count(), 3u);
-  EXPECT_EQ(node.machine().digest(), node.recomputed_digest());
-  const std::unique_ptr<FrozenState> before = node.machine().freeze();
-  ASSERT_TRUE(node.apply(encode_raise(kMine, Level{1}, 5)));
-  EXPECT_EQ(node.machine().tables().count(), 1u);
-  EXPECT_EQ(node.machine().digest(), node.recomputed_digest());
-
-  // Nodes that load a snapshot from before or from after the raise end up with the same state.
-  const std::unique_ptr<FrozenState> after = node.machine().freeze();
-  for (FrozenState* state : {before.get(), after.get()}) {
-    auto store = std::make_unique<store::Store>(2);
-    StateLoader loader(*store);
-    for (const std::string& piece : testing::pieces_of(*state)) {
-      const Status status = loader.add(piece);
-      ASSERT_TRUE(status.ok()) << status.message();
-    }
-    Node copy(std::move(store), loader.take());
-    if (state == before.get()) {
-      EXPECT_EQ(copy.machine().tables().count(), 3u);
-      ASSERT_TRUE(copy.apply(encode_raise(kMine, Level{1}, 5)));
-    }
-    EXPECT_EQ(copy.machine().tables().count(), 1u);
-    EXPECT_EQ(copy.machine().digest(), node.machine().digest());
-    EXPECT_EQ(copy.value("c", "k"), "v");
-  }
 }
 
 // ---- expiry ----
@@ -135,8 +101,8 @@ TEST(MachineEnds, ARemovalLeavesWhatWasRenewedMeanwhile) {
   Node node;
   node.run(Transaction().put_for("k", "v", 100).put_for("l", "v", 100), 1000);
   node.run(Transaction().end_in("k", 100).put("l", "w"), 1099);
-  EXPECT_EQ(node.run(expire("k").with(Does::kExpire, "l"), 1100), "r0 #0 #0");
-  EXPECT_EQ(node.run(expire("k"), 1199), "r3 #1");
+  EXPECT_EQ(node.run(expire("k").with(Does::kExpire, "l"), 1101), "r0 #0 #0");
+  EXPECT_EQ(node.run(expire("k"), 1200), "r3 #1");
 }
 
 TEST(MachineEnds, ARemovalGoesByItsOwnStamp) {
@@ -145,20 +111,20 @@ TEST(MachineEnds, ARemovalGoesByItsOwnStamp) {
   node.run(Transaction(), 2000);
   EXPECT_EQ(node.machine().elapsed(), ElapsedMs(2000));
   // A record from a leader that has not seen the later timestamp of another leader.
-  EXPECT_EQ(node.run(expire("k"), 1099), "r0 #0");
+  EXPECT_EQ(node.run(expire("k"), 1100), "r0 #0");
   EXPECT_EQ(node.machine().elapsed(), ElapsedMs(2000));
-  EXPECT_EQ(node.run(expire("k"), 1100), "r2 #1");
+  EXPECT_EQ(node.run(expire("k"), 1101), "r2 #1");
 }
 
 TEST(MachineEnds, ANewEndIsReckonedFromTheHighestStamp) {
   Node node;
   node.run(Transaction(), 2000);
   node.run(Transaction().put_for("k", "v", 100), 1000);
-  EXPECT_EQ(node.run(expire("k"), 2099), "r0 #0");
-  EXPECT_EQ(node.run(expire("k"), 2100), "r2 #1");
+  EXPECT_EQ(node.run(expire("k"), 2100), "r0 #0");
+  EXPECT_EQ(node.run(expire("k"), 2101), "r2 #1");
 }
 
-TEST(MachineEnds, RecordsOfLevelZeroGoOnInARaisedCluster) {
+TEST(MachineEnds, RecordsOfLevelZeroHaveNoClusterTime) {
   Node node;
   node.run(Transaction().put_for("k", "1", 100).put_for("l", "1", 100), 1000);
   EXPECT_TRUE(node.apply(record_of(
@@ -306,9 +272,9 @@ TEST(MachineSteps, LackOfRoomFailsAll) {
 TEST(MachineOrder, IsThatOfTheFirstRaiseAndOfAllWhoBeginLater) {
   Node node(/*hash_seed=*/7);
   node.run(Transaction().put("k", "v"));
-  ASSERT_TRUE(node.apply(encode_raise(kMine, Level{1}, 5)));
+  ASSERT_TRUE(node.apply(encode_raise(kMine, kLevelOfThis, 5)));
   const uint64_t digest = node.machine().digest();
-  ASSERT_TRUE(node.apply(encode_raise(kMine, Level{1}, 6)));
+  ASSERT_TRUE(node.apply(encode_raise(kMine, kLevelOfThis, 6)));
   EXPECT_EQ(node.machine().parameters().order, 5u);
   EXPECT_FALSE(node.machine().has_order());
   EXPECT_EQ(node.machine().digest(), digest);
@@ -331,7 +297,7 @@ TEST(MachineOrder, IsThatOfTheFirstRaiseAndOfAllWhoBeginLater) {
 
 TEST(MachineOrder, OfWhoGoesOnAloneIsTheOneThatItHas) {
   Node node(/*hash_seed=*/7);
-  ASSERT_TRUE(node.apply(encode_raise(kMine, Level{1}, 5)));
+  ASSERT_TRUE(node.apply(encode_raise(kMine, kLevelOfThis, 5)));
   node.machine().found_anew({3, 4});
   node.machine().end_of_log();
   EXPECT_EQ(node.machine().parameters().order, 7u);
@@ -341,7 +307,6 @@ TEST(MachineOrder, OfWhoGoesOnAloneIsTheOneThatItHas) {
 // Otherwise clients could find keys whose hashes collide.
 TEST(MachineOrder, IsNotInWhatClientsAreShown) {
   Parameters parameters = Node::parameters();
-  parameters.level = Level{1};
   const uint64_t digest = digest_of(parameters);
   parameters.order = 5;
   EXPECT_EQ(digest_of(parameters), digest);
@@ -350,13 +315,15 @@ TEST(MachineOrder, IsNotInWhatClientsAreShown) {
 // ---- the level ----
 
 TEST(MachineLevel, ARecordRaisesItAndNoneLowersIt) {
-  Node node;
+  Node node(kLevelThree);
   node.run(Transaction().put("k", "v"));
-  EXPECT_EQ(node.machine().level(), kLevelZero);
+  ASSERT_TRUE(node.apply(encode_raise(kMine, kLevelOne, 5)));
+  EXPECT_EQ(node.machine().level(), kLevelThree);
   const uint64_t before = node.machine().digest();
-  const std::string raise = encode_raise(kMine, Level{1}, 5);
+  const std::string raise = encode_raise(kMine, kLevelFour, 5);
   EXPECT_TRUE(node.apply(raise));
-  EXPECT_EQ(node.machine().level(), Level{1});
+  EXPECT_EQ(node.machine().level(), kLevelFour);
+  EXPECT_EQ(node.store().level(), kLevelFour);
   const uint64_t after = node.machine().digest();
   EXPECT_NE(after, before);
   EXPECT_TRUE(node.apply(raise));
@@ -368,9 +335,11 @@ TEST(MachineLevel, ARecordRaisesItAndNoneLowersIt) {
 }
 
 TEST(MachineLevel, WhatStandsInTheLogIsUnderstoodByAll) {
-  Node node;
-  node.run(Transaction().put_for("k", "v", 1), 1);
-  EXPECT_EQ(node.machine().level(), Level{1});
+  Node node(kLevelThree);
+  RecordWriter writer(kMine, Sequence(1), Sequence(), kLevelFour);
+  writer.add(Transaction().put("k", "v").bytes());
+  ASSERT_TRUE(node.apply(writer.finish().view()));
+  EXPECT_EQ(node.machine().level(), kLevelFour);
 }
 
 }  // namespace ends_test

@@ -25,11 +25,7 @@ using Fields = std::map<std::string, std::pair<std::string, int64_t>>;  // value
 
 class FieldTtls : public ::testing::Test {
  protected:
-  FieldTtls() {
-    Parameters parameters = testing::Node::parameters();
-    parameters.level = kLevelThree;
-    machine_ = std::make_unique<Machine>(*store_, parameters);
-  }
+  FieldTtls() { machine_ = std::make_unique<Machine>(*store_, testing::Node::parameters()); }
 
   void run(value::Operation operation, bool fails = false) {
     operation.table = "t";

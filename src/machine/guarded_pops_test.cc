@@ -21,8 +21,6 @@ void check_guard(const Call& fill, value::OperationKind kind) {
   const std::string failed = "condition failed";
   const Call pop{.kind = kind, .key = "k", .delta = 1, .second = value::kPopIsGuarded};
   testing::Node node;
-  EXPECT_EQ(node.run(calls({pop}), 1), "r0 -");  // level 2 ignores the guard
-  ASSERT_TRUE(node.apply(encode_raise(NodeId(7), kLevelThree, 0)));
   EXPECT_EQ(node.run(calls({pop}), 1), failed);
 
   node.run(calls({fill}), 1);

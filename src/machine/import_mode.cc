@@ -28,7 +28,7 @@ bool Tables::is_importing(std::string_view name) const {
 
 [[gnu::noinline]] std::optional<value::Outcome> Staging::guard_imports(
     const value::Operation& operation, value::AnswerWriter& answers) const {
-  if (work_.now().level < kLevelThree || !value::may_change(operation.kind)) return std::nullopt;
+  if (!value::may_change(operation.kind)) return std::nullopt;
   if (value::names_table(operation.kind) && !tables_.is_importing(operation.table)) {
     return std::nullopt;
   }

@@ -44,7 +44,7 @@ WallMs apply_earlier_stamp(Node& node) {
 }
 
 TEST(LevelFive, TheLogAndTheSnapshotAfterItAreGolden) {
-  Node node;
+  Node node(kLevelFour);
   Transcript log(node.machine());
   raise_to(log, kLevelFour);
   log_revision_floors(log);

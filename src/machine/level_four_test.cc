@@ -56,7 +56,7 @@ void log_set_options(Transcript& log, const Machine& machine) {
 }
 
 TEST(LevelFour, TheLogAndTheSnapshotAfterItAreGolden) {
-  Node node;
+  Node node(kLevelThree);
   Transcript log(node.machine());
   for (const Level level : {kLevelThree, kLevelFour}) {
     raise_to(log, level);
@@ -112,14 +112,10 @@ TEST(LevelFour, RandomTransactionsAfterAnUpgradeHaveTheirGoldenEffect) {
 }
 
 TEST(LevelFour, OnlyTheTablesOfClientsCountTowardsTheLimit) {
-  Node node;
-  const auto raise = [&node](Level level) {
-    ASSERT_TRUE(node.apply(encode_raise(Transcript::kOrigin, level, 1)));
-  };
+  Node node(kLevelThree);
   const auto fits = [&node](std::string_view table) {
     return node.run(Transaction().in(std::string(table)).put("k", "v")) != "too many tables";
   };
-  raise(kLevelThree);
   EXPECT_TRUE(fits(value::kOnceTable));
   Transaction all;
   for (size_t i = 1; i < kTablesMax; ++i) all.in(std::to_string(i)).put("k", "v");
@@ -127,7 +123,7 @@ TEST(LevelFour, OnlyTheTablesOfClientsCountTowardsTheLimit) {
   EXPECT_FALSE(fits("last"));
   EXPECT_FALSE(fits(kLoadTable));
 
-  raise(kLevelFour);
+  ASSERT_TRUE(node.apply(encode_raise(Transcript::kOrigin, kLevelFour, 1)));
   EXPECT_TRUE(fits("last"));
   EXPECT_FALSE(fits("one more"));
   EXPECT_TRUE(fits(kLoadTable));

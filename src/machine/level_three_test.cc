@@ -1,5 +1,5 @@
-// Cluster level 3 is frozen, like level 2 (level_two_test.cc). Its golden log continues the golden
-// snapshot of level 2, as the log of an upgraded cluster does.
+// Cluster level 3 is frozen, like the operations of level 2 (level_two_test.cc). Its golden log
+// continues a snapshot of what level 2 built, as the log of an upgraded cluster does.
 #include <memory>
 #include <string>
 #include <vector>
@@ -326,7 +326,7 @@ TEST(LevelThree, TheGoldenSnapshotLoadsAndRandomTransactionsHaveTheirGoldenEffec
   log.end_round("runs of acknowledged entries");
   store.check_invariants();
 
-  testing::Node empty;
+  testing::Node empty(kLevelThree);
   Transcript again(empty.machine());
   again.rounds = log.rounds;
   again.apply("", encode_raise(Transcript::kOrigin, kLevelThree, 1));

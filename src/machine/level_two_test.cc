@@ -30,12 +30,10 @@ static_assert(value::kGuardedRowsMax == 10'000 && value::kStreamDeliveryEntriesM
 static_assert(value::kStreamDeliveryBytesMax == size_t{8} << 20);
 static_assert(tree::Draft::kEagerCutMax == 1'024);
 
-constexpr uint64_t kOrder = 0x0807060504030201;
-
 TEST(LevelTwo, TheLogHasItsGoldenBytesRepliesAndDigests) {
-  Node node;
+  Node node(kLevelThree);
   Transcript log(node.machine());
-  log.apply("raise", encode_raise(Transcript::kOrigin, kLevelThree, kOrder));
+  log.apply("raise", encode_raise(Transcript::kOrigin, kLevelThree, 0x0807060504030201));
   log.apply("silence", encode_silence(NodeId(8)));
   log_level_two(log, node.machine());
   expect_golden(golden_path("level-2-log.txt"), log.lines);
@@ -44,28 +42,6 @@ TEST(LevelTwo, TheLogHasItsGoldenBytesRepliesAndDigests) {
 // If this fails for a new operation or flag, that belongs to a new level, with its own golden log.
 TEST(LevelTwo, TheGoldenLogHasEveryOperationAndFlag) {
   expect_every_operation("level-2-log.txt", kLevelTwo, kLevelTwoOperations);
-}
-
-// Raises the level to 3, and leaves the clocks as they are.
-void raise_to_three(Node& node) {
-  std::string raise = encode_raise(Transcript::kOrigin, kLevelThree, kOrder);
-  stamp_record(raise, node.machine().time(), node.machine().elapsed());
-  ASSERT_TRUE(node.apply(raise));
-}
-
-TEST(LevelTwo, TheGoldenSnapshotIsThatOfTheLogAtLevelTwoAndARaise) {
-  Node node;
-  Transcript log(node.machine());
-  log.apply("raise", encode_raise(Transcript::kOrigin, kLevelTwo, kOrder));
-  log.apply("silence", encode_silence(NodeId(8)));
-  log_level_two(log, node.machine());
-  raise_to_three(node);
-  store::Store store(2);
-  StateLoader loader(store);
-  for (const std::string& piece : golden_pieces("level-2-snapshot.txt")) {
-    ASSERT_EQ(loader.add(piece).message(), "") << "digest " << node.machine().digest();
-  }
-  EXPECT_EQ(loader.take()->digest(), node.machine().digest());
 }
 
 TEST(LevelTwo, TheGoldenSnapshotIsWrittenAsItWasRead) {
@@ -105,36 +81,6 @@ TEST(LevelTwo, RandomTransactionsOnTheGoldenSnapshotHaveTheirGoldenEffect) {
 }
 
 // ---- values that level 3 would store in another form ----
-
-TEST(OldValues, AreThoseThatLevelsZeroToTwoBuild) {
-  Node node;
-  node.run(Transaction().put("b0", filler(16'000)).in("emptied").put("k", "v"));
-  node.run(Transaction().append("b0", filler(1'000)).in("emptied").erase("k"));
-  ASSERT_EQ(node.machine().level(), kLevelZero);
-  Transcript log(node.machine());
-  log.apply("", encode_raise(Transcript::kOrigin, kLevelOne, kOrder));
-  log.run("", {Transaction().put_for("b1", "1", 900'000).append("b1", filler(20'000))});
-  log.apply("", encode_raise(Transcript::kOrigin, kLevelTwo, kOrder));
-  Strings numbers;
-  Strings scored;
-  for (int number = 399; number >= 0; --number) numbers.push_back(std::to_string(number));
-  for (int number = 0; number < 100; ++number) {
-    scored.insert(scored.end(), {score(number % 9), std::to_string(number)});
-  }
-  log.run("", {calls({{value::kSetAdd, "n0", Strings(numbers.end() - 48, numbers.end())},
-                      {value::kSetAdd, "n1", numbers},
-                      {value::kSortedSetAdd, "z0", scored}})});
-  const std::string last = value::id_bytes({static_cast<uint64_t>(log.wall() - 1), 0});
-  reset_keys(log, 'x');
-  for (const std::string key : {"x0", "x1"}) {
-    log.run("", {calls({{value::kStreamCreateConsumer, key, {"a", "b"}},
-                        {value::kStreamAdd, key, {"f", "4"}, value::kStreamAutoId},
-                        {value::kStreamErase, key, {last}},
-                        {value::kStreamDeliver, key, {"a", "a", ""}, 0, 1, 9'999}})});
-  }
-  raise_to_three(node);
-  expect_golden_snapshot("old-values-snapshot.txt", node.machine());
-}
 
 struct OldValue {
   std::string_view key;

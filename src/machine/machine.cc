@@ -65,16 +65,12 @@ void Machine::apply_checked(LogIndex index, std::string_view record, ReplySink* 
 void Machine::set_parameters(const Parameters& parameters) {
   parameters_ = parameters;
   tables_.store().set_level(level());
-  if (level() != kLevelZero) tables_.let_empty_go();
 }
 
 void Machine::rise_to(Level level) {
   if (level <= parameters_.level) return;
+  parameters_.level = level;
   tables_.store().set_level(level);
-  if (std::exchange(parameters_.level, level) != kLevelZero) return;
-  // Until now each node had marks of its own.
-  tables_.mark_all(revision_);
-  tables_.let_empty_go();
 }
 
 void Machine::apply_barrier(LogIndex index) {
@@ -98,7 +94,7 @@ void Machine::found_anew(ClusterId cluster) {
 void Machine::end_of_log() {
   tables_.store().logged_users().end(revision_);
   staging_.tell_apart({});
-  if (level() != kLevelZero) parameters_.order = tables_.store().hash_seed();
+  parameters_.order = tables_.store().hash_seed();
   recovering_from_ = {};
   if (shards_.self) publish_with_slots(applied_);
 }
@@ -234,11 +230,8 @@ value::KeyEvents Machine::key_events() const {
 uint64_t Machine::digest() const {
   const uint64_t counters =
       mix64(mix64(kCountersSeed ^ revision_.value) ^ static_cast<uint64_t>(time()));
-  const uint64_t all_levels =
-      tables_.digest() + sessions_.digest() + digest_of(parameters_) + counters;
-  if (level() == kLevelZero) return all_levels;
-  return all_levels + mix64(kElapsedSeed ^ static_cast<uint64_t>(elapsed_)) +
-         tables_.marks_digest();
+  return tables_.digest() + sessions_.digest() + digest_of(parameters_) + counters +
+         mix64(kElapsedSeed ^ static_cast<uint64_t>(elapsed_)) + tables_.marks_digest();
 }
 
 std::unique_ptr<Machine> Machine::without_data(store::Store& store) const {

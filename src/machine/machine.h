@@ -107,7 +107,7 @@ class Machine {
   LogIndex applied() const { return applied_; }
   // Highest time that a leader stamped.
   WallMs time() const { return stamps_.highest; }
-  // The last stamp is not in the digest, and a snapshot has it only from level 5 on.
+  // The last stamp is not in the digest, nor in every snapshot (snapshot_has_last_stamp).
   const WallStamps& stamps() const { return stamps_; }
   // Cluster time: the highest that a leader stamped.
   ElapsedMs elapsed() const { return elapsed_; }

@@ -219,12 +219,11 @@ std::string lines_of(const std::vector<std::string>& lines) {
   return text;
 }
 
-// The first thing that is not as the model has it; empty: all is.
+// The first thing that is not as the model has it; empty: all is. `level` is that of the records.
 std::string play(uint64_t seed, int records, Level level) {
   Chooser choose(seed, level);
   Random& random = choose.random();
   Model model;
-  model.empty_stay = level == kLevelZero;
   ModelTime time;
   uint64_t sent = 0;
   uint64_t floor = 0;

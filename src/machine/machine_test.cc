@@ -128,7 +128,7 @@ TEST(Machine, ClearHidesWhatWasBeforeItAndNothingAfter) {
   EXPECT_EQ(node.run(Transaction().put("a", "6").in("u").clear_all().get("c").in("t").get("a")),
             "r3 - - - -");
   EXPECT_EQ(node.machine().tables().entries(), 0u);
-  EXPECT_EQ(node.machine().tables().count(), 2u);
+  EXPECT_EQ(node.machine().tables().count(), 0u);
 }
 
 TEST(Machine, WhoClearsEverythingClearsNoTableOfTheSystem) {
@@ -136,7 +136,6 @@ TEST(Machine, WhoClearsEverythingClearsNoTableOfTheSystem) {
   const std::string own(kName.data(), kName.size());
   Node node;
   EXPECT_EQ(node.run(Transaction().in(own).put("k", "v")), "r1 -");
-  EXPECT_EQ(node.machine().level(), Level{1});  // no older node could read it
   EXPECT_EQ(node.run(Transaction().clear_all()), "r0 -");
   EXPECT_EQ(node.run(Transaction().put("k", "w")), "r2 -");
   EXPECT_EQ(node.run(Transaction().clear_all().in(own).get("k")), "r3 - =v");
@@ -146,16 +145,15 @@ TEST(Machine, WhoClearsEverythingClearsNoTableOfTheSystem) {
   EXPECT_EQ(node.machine().tables().count(), 0u);
 }
 
-TEST(Machine, WhatIsUndoneWithinATransactionChangesNothing) {
+TEST(Machine, AWriteIsAChangeEvenIfTheKeyEndsAsItWas) {
   Node node;
-  EXPECT_EQ(node.run(Transaction().put("k", "1").erase("k")), "r0 - #1");
-  EXPECT_EQ(node.run(Transaction().put("k", "1").clear()), "r0 - -");
+  EXPECT_EQ(node.run(Transaction().put("k", "1").erase("k")), "r1 - #1");
+  EXPECT_EQ(node.run(Transaction().put("k", "1").clear()), "r2 - -");
   EXPECT_EQ(node.machine().tables().count(), 0u);
-  EXPECT_EQ(node.run(Transaction().put("k", "1")), "r1 -");
-  // To put what is there already is a change; to erase and put it again, too.
-  EXPECT_EQ(node.run(Transaction().put("k", "1")), "r2 -");
-  EXPECT_EQ(node.run(Transaction().erase("k").put("k", "1")), "r3 #1 -");
-  EXPECT_EQ(node.run(Transaction().if_revision("k", 3).get("k")), "r0 =1");
+  EXPECT_EQ(node.run(Transaction().put("k", "1")), "r3 -");
+  EXPECT_EQ(node.run(Transaction().put("k", "1")), "r4 -");
+  EXPECT_EQ(node.run(Transaction().erase("k").put("k", "1")), "r5 #1 -");
+  EXPECT_EQ(node.run(Transaction().if_revision("k", 5).get("k")), "r0 =1");
 }
 
 TEST(Machine, ManyKeysInOneTransactionAreToldApart) {
@@ -298,7 +296,7 @@ TEST(Machine, TheNumberOfTablesIsBounded) {
   EXPECT_EQ(node.machine().tables().count(), kTablesMax);
   EXPECT_EQ(node.run(Transaction().in("z").put("k", "")), "too many tables");
   EXPECT_EQ(node.run(Transaction().clear_all())[0], 'r');
-  EXPECT_EQ(node.run(Transaction().in("z").put("k", "")), "too many tables");
+  EXPECT_EQ(node.run(Transaction().in("z").put("k", ""))[0], 'r');
 }
 
 // ---- records and sessions ----
@@ -420,16 +418,6 @@ TEST(Machine, TheDigestTellsStatesApart) {
   EXPECT_NE(digest, digest_after(Transaction().put("k", "v").in("u").put("k", "v")));
   EXPECT_EQ(digest_after(Transaction().put("a", "1").put("b", "2")),
             digest_after(Transaction().put("b", "2").put("a", "1")));
-}
-
-TEST(Machine, AnEmptyTableIsPartOfTheState) {
-  Node one;
-  Node two;
-  one.run(Transaction().put("k", "v"));
-  one.run(Transaction().clear());
-  two.run(Transaction().in("u").put("k", "v"));
-  two.run(Transaction().in("u").clear());
-  EXPECT_NE(one.machine().digest(), two.machine().digest());
 }
 
 }  // namespace

@@ -22,7 +22,6 @@ using testing::Transaction;
 class NoOps : public ::testing::Test {
  protected:
   void SetUp() override {
-    ASSERT_TRUE(node_.apply(encode_raise(NodeId(7), kLevelThree, 0)));
     node_.run(calls({{value::kListPush, "list", {"a"}}}, Transaction().put("string", "v")), 1);
   }
 

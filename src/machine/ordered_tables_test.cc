@@ -33,9 +33,7 @@ constexpr value::Now kNow{.stamp = ElapsedMs(1), .wall = WallMs(1), .elapsed = E
 class Replica {
  public:
   explicit Replica(uint64_t hash_seed = 1) : slot_(std::make_unique<store::Store>(hash_seed)) {
-    Parameters parameters = testing::Node::parameters();
-    parameters.level = kLevelTwo;
-    machine_ = std::make_unique<Machine>(slot_.current(), parameters);
+    machine_ = std::make_unique<Machine>(slot_.current(), testing::Node::parameters());
   }
 
   value::Reply apply(const Transaction& transaction) {

@@ -39,13 +39,6 @@ Model model_of(Attempt& attempt) {
 }
 
 struct Replica {
-  explicit Replica(Level level) : machine(slot.current(), parameters_at(level)) {}
-  static Parameters parameters_at(Level level) {
-    Parameters parameters = testing::Node::parameters();
-    parameters.level = level;
-    return parameters;
-  }
-
   void apply(const Transaction& transaction) {
     ++sent;
     const std::string record =
@@ -60,7 +53,7 @@ struct Replica {
   }
 
   store::StoreSlot slot{std::make_unique<store::Store>(1)};
-  Machine machine;
+  Machine machine{slot.current(), testing::Node::parameters()};
   uint64_t sent = 0;
 };
 
@@ -108,7 +101,7 @@ void add_random_edit(Transaction& to, Model& model, Random& random) {
 
 TEST(PagedStrings, AgreeWithAModelInTheLogOnAttemptsAndInSnapshots) {
   Random random(1);
-  Replica replica(kLevelTwo);
+  Replica replica;
   Model model;
   for (int round = 0; round < 600; ++round) {
     const Model before = model;
@@ -150,16 +143,14 @@ TEST(PagedStrings, AgreeWithAModelInTheLogOnAttemptsAndInSnapshots) {
   }
 }
 
-TEST(PagedStrings, AppendMakesThemOnlyAtLevelTwoAndAboveTheLimit) {
-  for (const Level level : {Level{1}, kLevelTwo}) {
-    Replica replica(level);
-    replica.apply(Transaction().append("a", std::string(value::kContiguousBytesMax, 'x')));
-    EXPECT_FALSE(replica.is_paged("a"));
-    replica.apply(Transaction().append("a", "x"));
-    EXPECT_EQ(replica.is_paged("a"), level == kLevelTwo);
-    replica.apply(Transaction().put("a", std::string(2 * value::kContiguousBytesMax, 'x')));
-    EXPECT_FALSE(replica.is_paged("a"));
-  }
+TEST(PagedStrings, AppendMakesThemOnlyAboveTheLimit) {
+  Replica replica;
+  replica.apply(Transaction().append("a", std::string(value::kContiguousBytesMax, 'x')));
+  EXPECT_FALSE(replica.is_paged("a"));
+  replica.apply(Transaction().append("a", "x"));
+  EXPECT_TRUE(replica.is_paged("a"));
+  replica.apply(Transaction().put("a", std::string(2 * value::kContiguousBytesMax, 'x')));
+  EXPECT_FALSE(replica.is_paged("a"));
 }
 
 TEST(PagedStrings, OnlyTheLastPageMayBeShort) {

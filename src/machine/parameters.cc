@@ -12,16 +12,13 @@
 namespace ram::machine {
 namespace {
 
-constexpr uint8_t kVersionOfLevelZero = 3;
 constexpr uint8_t kVersion = 4;
 constexpr uint8_t kVersionWithLongPace = 5;
 constexpr Duration kFailoverAfterMax = std::chrono::hours(1);
 constexpr Duration kOwnerTimeoutMax = 24 * kFailoverAfterMax;
 
 uint8_t format_version_of(const Parameters& parameters) {
-  if (parameters.level == kLevelZero) return kVersionOfLevelZero;
-  const bool is_long = parameters.level >= kLevelThree && parameters.keeps_long_pace;
-  return is_long ? kVersionWithLongPace : kVersion;
+  return parameters.keeps_long_pace ? kVersionWithLongPace : kVersion;
 }
 
 // What clients may know: all but the order.
@@ -30,14 +27,13 @@ void public_fields(auto io, Is<Parameters> auto& parameters, uint8_t& version) {
   io.list(parameters.ancestors, kAncestorsMax, io);
   io.fixed(parameters.failover_after);
   io(parameters.voters_max, parameters.leases, parameters.clock_drift_permille);
-  if (version < kVersion) return;
   io.choice(parameters.level, Level{UINT8_MAX});
   io.fixed(parameters.owner_timeout);
 }
 
 void fields(auto io, Is<Parameters> auto& parameters, uint8_t& version) {
   public_fields(io, parameters, version);
-  if (version >= kVersion) io.fixed(parameters.order);
+  io.fixed(parameters.order);
 }
 
 auto options_in(Is<Parameters> auto& parameters) {
@@ -81,16 +77,20 @@ Parameters decode_parameters(Reader& reader) {
   }
   parameters.keeps_long_pace = version == kVersionWithLongPace;
   const Duration timeout_min = Timeouts(parameters.failover_after).owner_timeout_min;
-  if (version < kVersion) {
-    parameters.owner_timeout = std::max(parameters.owner_timeout, timeout_min);
-  }
   if (version != format_version_of(parameters) || !parameters.cluster ||
-      parameters.voters_max == 0 || parameters.voters_max > kVotersMax ||
-      parameters.clock_drift_permille > 1000 || parameters.owner_timeout < timeout_min ||
-      parameters.owner_timeout > kOwnerTimeoutMax) {
+      parameters.level < kLevelStoredMin || parameters.voters_max == 0 ||
+      parameters.voters_max > kVotersMax || parameters.clock_drift_permille > 1000 ||
+      parameters.owner_timeout < timeout_min || parameters.owner_timeout > kOwnerTimeoutMax) {
     reader.fail();
   }
   return reader.ok() ? parameters : Parameters();
+}
+
+bool has_unsupported_level(Reader reader) {
+  Parameters parameters;
+  uint8_t version = 0;
+  fields(FieldReader(reader), parameters, version);
+  return reader.ok() && version == kVersion && parameters.level < kLevelStoredMin;
 }
 
 uint64_t digest_of(const Parameters& parameters) {

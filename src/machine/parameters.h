@@ -8,9 +8,8 @@
 //   parameters = version:u8  cluster.high:u64  cluster.low:u64
 //                ancestors:u8 (high:u64 low:u64)*  failover_after:u64 (ns)
 //                voters_max:u32  leases:u8 (0 or 1)  clock_drift:u32 (per mille)
-//                [level:u8  owner_timeout:u64 (ns)  order:u64]
-//                version 3 is of level 0, and ends before it; version 4 is of all others;
-//                version 5 is version 4 with `keeps_long_pace`, from level 3 on
+//                level:u8 (at least 3)  owner_timeout:u64 (ns)  order:u64
+//                the version is 4, or 5 with `keeps_long_pace`
 #pragma once
 
 #include <cstdint>
@@ -34,18 +33,17 @@ struct Parameters {
   // By how much two clocks' rates may differ.
   uint32_t clock_drift_permille = 200;
   // What all members understand.
-  Level level{};
-  // From level 1 on: for how long a silent node keeps the keys of its owners. Clusters that were
-  // founded before have what follows from the rest.
+  Level level = kLevelOfThis;
+  // For how long a silent node keeps the keys of its owners.
   Duration owner_timeout = std::chrono::seconds(5);
-  // From level 1 on: the seed of the hash that orders keys for scans, the same at every node that
-  // has started since. 0: there is none yet. Who knows it can choose keys that collide: it is told
-  // to members alone, and nothing that clients see is made from it.
+  // The seed of the hash that orders keys for scans, the same at every node that has started since.
+  // 0: there is none yet. Who knows it can choose keys that collide: it is told to members alone,
+  // and nothing that clients see is made from it.
   uint64_t order = 0;
-  // From level 3 on: the raise found the links too slow for the short lease (base/timeouts.h).
+  // The raise to level 3 found the links too slow for the short lease (base/timeouts.h).
   bool keeps_long_pace = false;
 
-  bool has_short_pace() const { return level >= kLevelThree && !keeps_long_pace; }
+  bool has_short_pace() const { return !keeps_long_pace; }
 
   // From now on this is another cluster, recovered from what it was.
   void found_anew(ClusterId id);
@@ -57,8 +55,11 @@ struct Parameters {
 };
 
 void encode(Writer& writer, const Parameters& parameters);
-// Fails the reader if what it reads are no parameters, or their values are out of range.
+// Fails the reader if what it reads are no parameters, or their values are out of range. A level
+// below kLevelStoredMin is out of range.
 Parameters decode_parameters(Reader& reader);
+// Whether `reader` is at parameters that have a level, and that level is below kLevelStoredMin.
+bool has_unsupported_level(Reader reader);
 
 // Of all but the order.
 uint64_t digest_of(const Parameters& parameters);

@@ -62,7 +62,6 @@ TEST(Parameters, GoldenBytesOfEveryVersion) {
       "\0\x65\xcd\x1d\0\0\0\0"              // failover_after
       "\5\0\0\0\1\xc8\0\0\0"s;              // voters_max, leases, clock_drift
   const std::string level_three = "\3\0\xf2\x05\x2a\1\0\0\0\7\0\0\0\0\0\0\0"s;
-  expect_bytes("\3" + common);
   parameters.level = kLevelThree;
   parameters.order = 7;
   expect_bytes("\4" + common + level_three);
@@ -70,31 +69,29 @@ TEST(Parameters, GoldenBytesOfEveryVersion) {
   expect_bytes("\5" + common + level_three);
 }
 
-TEST(Parameters, OfLevelZeroHaveTheBytesTheyAlwaysHad) {
-  Parameters parameters;
-  parameters.cluster = cluster(1);
-  const auto bytes_of = [&] {
+TEST(Parameters, OfLevelsBelowThreeAreRefused) {
+  for (const Level level : {kLevelZero, kLevelOne, kLevelTwo, kLevelThree}) {
     std::string bytes;
     Writer writer(bytes);
-    encode(writer, parameters);
-    return bytes;
-  };
-  const std::string zero = bytes_of();
-  EXPECT_EQ(zero.front(), 3);
-  parameters.order = 0x0807060504030201;
-  EXPECT_EQ(bytes_of(), zero);
-  parameters.level = Level{1};
-  std::string one = bytes_of();
-  const std::string five_seconds("\0\xf2\x05\x2a\1\0\0\0", 8);
-  EXPECT_EQ(one.substr(1), zero.substr(1) + "\1" + five_seconds + "\1\2\3\4\5\6\7\10");
-  EXPECT_EQ(one.front(), 4);
-  Reader reader(one);
-  EXPECT_EQ(decode_parameters(reader), parameters);
-  // There is one way to say it.
-  one[one.size() - 17] = 0;
-  Reader again(one);
-  (void)decode_parameters(again);
-  EXPECT_FALSE(again.ok());
+    encode(writer, {.cluster = cluster(1), .level = level});
+    EXPECT_EQ(has_unsupported_level(Reader(bytes)), level != kLevelThree);
+    Reader reader(bytes);
+    (void)decode_parameters(reader);
+    EXPECT_EQ(reader.ok(), level == kLevelThree);
+  }
+}
+
+// Ram 0.1 writes it. It ends before the level.
+TEST(Parameters, VersionThreeIsRefused) {
+  std::string bytes;
+  Writer writer(bytes);
+  encode(writer, {.cluster = cluster(1)});
+  bytes[0] = 3;
+  for (const size_t size : {bytes.size() - 17, bytes.size()}) {
+    Reader reader(std::string_view(bytes).substr(0, size));
+    (void)decode_parameters(reader);
+    EXPECT_FALSE(reader.ok()) << size;
+  }
 }
 
 TEST(Parameters, ASilentNodeKeepsItsKeysLongerThanAFailoverTakes) {
@@ -109,9 +106,6 @@ TEST(Parameters, ASilentNodeKeepsItsKeysLongerThanAFailoverTakes) {
     const Parameters read = decode_parameters(reader);
     return reader.finished() ? read.owner_timeout : Duration();
   };
-  // Who founded it did not know of that.
-  EXPECT_EQ(as_read(), std::chrono::seconds(8));
-  parameters.level = Level{1};
   EXPECT_EQ(as_read(), Duration());
   parameters.owner_timeout = std::chrono::seconds(8);
   EXPECT_EQ(as_read(), std::chrono::seconds(8));

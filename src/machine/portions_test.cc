@@ -85,9 +85,7 @@ TEST(MachinePortions, PayForTheVersionsThatTheyLeave) {
 // The string leaves its buffer when it becomes paged, and the next key takes that buffer.
 TEST(MachinePortions, EachReportsItsOwnValueThoughALaterOneMakesTheStringPaged) {
   Node node;
-  Transaction at_level_two;
-  at_level_two.operation({.kind = value::kCreateOrdered, .table = "o"});
-  node.run(at_level_two.put("other", ""));
+  node.run(Transaction().put("other", ""));
   node.changes().clear();
   const std::string tail(value::kContiguousBytesMax, 'x');
   node.run(Transaction()

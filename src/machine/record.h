@@ -92,7 +92,7 @@ inline constexpr size_t kRecordBytesAhead = 2048;
 // copy, if it has enough headroom.
 class RecordWriter {
  public:
-  // `level`: the cluster's. No transaction needs a higher one.
+  // `level`: at most the cluster's. No transaction needs a higher one.
   RecordWriter(NodeId origin, Sequence first, Sequence floor, Level level = kLevelZero);
 
   // Requires: the record stays within kRecordBytesMax (bytes()).
@@ -114,12 +114,12 @@ class RecordWriter {
 };
 
 std::string encode_close_session(NodeId origin);
-// Marks `node` as silent (node/membership/silence_marks.h). Requires: the cluster has level 2.
+// Marks `node` as silent (node/membership/silence_marks.h).
 std::string encode_silence(NodeId node);
 // Encodes a record that raises the cluster to at least `level`, and gives it `order` if it has none
 // (parameters.h). `origin` is the leader. Requires: the level is not 0.
 std::string encode_raise(NodeId origin, Level level, uint64_t order, bool keeps_long_pace = false);
-// `origin` is the leader. Requires: the cluster has level 3.
+// `origin` is the leader.
 std::string encode_set_shard(NodeId origin, const SetShard& change);
 // Requires: `record` is of that kind, and check_record() accepts it.
 SetShard decode_set_shard(std::string_view record);

@@ -102,7 +102,7 @@ void Machine::fork() {
 void Machine::write_shard_table(const SetShard& change) {
   const std::optional<ShardSelf>& self = change.self ? change.self : shards_.self;
   if (!self) {  // a restore raises the revision before it loads any key
-    if (level() >= kLevelFive && change.revision_floor >= revision_) {
+    if (has_unsharded_revision_floor(level()) && change.revision_floor >= revision_) {
       revision_ = change.revision_floor.next();
     }
     return;

@@ -86,7 +86,7 @@ class OneShard : public ::testing::Test, private ReplySink {
   }
 
   store::StoreSlot slot{std::make_unique<store::Store>(1)};
-  Machine state{slot.current(), testing::Node::parameters()};
+  Machine state{slot.current(), testing::Node::parameters(kLevelThree)};
   std::vector<std::string> lines;
 
  private:
@@ -124,10 +124,8 @@ TEST(SetShardRecord, IsRefusedIfTruncatedOrInconsistent) {
 
 TEST(SetShardRecord, RaisesTheRevisionOfAnUnshardedClusterFromLevelFiveOn) {
   for (const Level level : {kLevelFour, kLevelFive}) {
-    Parameters parameters = testing::Node::parameters();
-    parameters.level = level;
     store::Store store(1);
-    Machine state(store, parameters);
+    Machine state(store, testing::Node::parameters(level));
     for (const uint64_t floor : {50U, 20U}) {
       const std::string record = encode_set_shard(kOrigin, {.revision_floor = Revision(floor)});
       ASSERT_TRUE(state.apply(state.applied().next(), record, nullptr, kOrigin));
@@ -219,7 +217,7 @@ TEST_F(OneShard, DoubtBeginsAtTheEndOfTheRecoveredLog) {
 
 TEST_F(OneShard, AnAttemptConflictsWithAChangeOfTheRangeButNotOfTheMap) {
   const store::Reading reading(slot);
-  Attempt attempt(reading, {.level = kLevelThree});
+  Attempt attempt(reading, {});
   value::Reply reply;
   attempt.run(Transaction().in(std::string(value::kOnceTable)).put(kHigh, "reply").bytes(), reply);
   set({self_revision(), std::nullopt, {row_named("c", 200, 5)}, {}});
@@ -231,7 +229,7 @@ TEST_F(OneShard, AnAttemptConflictsWithAChangeOfTheRangeButNotOfTheMap) {
 TEST_F(OneShard, AnAttemptRemembersAnUnservedKeyUntilItIsUndone) {
   enter(ShardState::kGranted);
   const store::Reading reading(slot);
-  Attempt attempt(reading, {.level = kLevelThree});
+  Attempt attempt(reading, {});
   attempt.look("t", kLow);
   EXPECT_FALSE(attempt.has_unserved_key());
   attempt.look("t", kHigh);

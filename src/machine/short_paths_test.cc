@@ -183,9 +183,6 @@ TEST_F(MachineShortPaths, GiveTheRepliesChangesAndStateOfTheGeneralPath) {
       transactions.push_back(
           random_transaction(generator, tested.machine.revision().value).bytes());
     }
-    if (elapsed == 2'000) {
-      ASSERT_NO_FATAL_FAILURE(apply(encode_raise(kOrigin, kLevelThree, 0)));
-    }
     ASSERT_NO_FATAL_FAILURE(apply(transactions, elapsed)) << elapsed;
   }
   EXPECT_GT(tested.machine.revision().value, 5'000U);
@@ -193,7 +190,7 @@ TEST_F(MachineShortPaths, GiveTheRepliesChangesAndStateOfTheGeneralPath) {
 }
 
 // The first adds elements.
-std::vector<testing::ReleasedOperation> operations_of(char family, Level level) {
+std::vector<testing::ReleasedOperation> operations_of(char family) {
   std::vector<testing::ReleasedOperation> all;
   for (const auto& released : kLevelTwoOperations) {
     if (released.family == family) all.push_back(released);
@@ -201,13 +198,13 @@ std::vector<testing::ReleasedOperation> operations_of(char family, Level level) 
   const auto add = [&](OperationKind kind, uint32_t flags, std::string_view arguments) {
     all.push_back({static_cast<uint8_t>(kind), flags, 0, family, arguments, {0, 3}});
   };
-  if (family == 'h' && level >= kLevelThree) {
+  if (family == 'h') {
     add(value::kExpireFields, 0, "*w");
     add(value::kSetFieldTtls, value::kRemovesFieldTtls, "*w");
     add(value::kHashSetUntil, 0, "*ww");
   }
   // An empty last id makes it fail after it has deleted entries.
-  if (family == 'x' && level >= kLevelThree) add(value::kStreamDelete, 0, "giiie");
+  if (family == 'x') add(value::kStreamDelete, 0, "giiie");
   return all;
 }
 
@@ -242,13 +239,12 @@ TEST_F(MachineShortPaths, AgreeOnManyWritesToOneCollection) {
   generator.words = 500;
   apply({Transaction().operation({.kind = value::kCreateOrdered, .table = "o"}).bytes()}, 1);
   for (int64_t elapsed = 1; elapsed <= 2'000; ++elapsed) {
-    if (elapsed == 500) apply(encode_raise(kOrigin, kLevelThree, 0));
     generator.wall = 1'000'000 + elapsed;
     const std::string key(1, std::string_view("hszlx")[static_cast<size_t>(elapsed / 10 % 5)]);
     const value::Operation target{.table = generator.below(2) == 0 ? "o" : "t",
                                   .key = key,
                                   .revision = tested.machine.revision()};
-    const auto operations = operations_of(key[0], tested.machine.level());
+    const auto operations = operations_of(key[0]);
     std::vector<std::string> transactions(1 + generator.below(20));
     for (std::string& bytes : transactions) {
       Transaction transaction;
@@ -311,11 +307,10 @@ TEST_F(MachineShortPaths, AgreeOnManyMovesFromOneCollection) {
   generator.words = 500;
   apply({Transaction().operation({.kind = value::kCreateOrdered, .table = "o"}).bytes()}, 1);
   for (int64_t elapsed = 1; elapsed <= 1'500; ++elapsed) {
-    if (elapsed == 500) apply(encode_raise(kOrigin, kLevelThree, 0));
     const value::Operation source{
         .table = generator.below(2) == 0 ? "o" : "t",
         .key = std::string_view("lsz").substr(static_cast<size_t>(elapsed / 10 % 3), 1)};
-    const auto operations = operations_of(source.key[0], tested.machine.level());
+    const auto operations = operations_of(source.key[0]);
     std::vector<std::string> transactions;
     for (uint64_t left = 1 + generator.below(30); left > 0; --left) {
       Transaction transaction;
@@ -348,7 +343,7 @@ TEST_F(MachineShortPaths, AgreeOnMovesBetweenTables) {
                             .table = std::string_view("otu").substr(generator.below(3), 1),
                             .key = std::string_view("kl").substr(generator.below(2), 1)};
   };
-  const testing::ReleasedOperation push = operations_of('l', kLevelTwo).front();
+  const testing::ReleasedOperation push = operations_of('l').front();
   for (int64_t elapsed = 1; elapsed <= 500; ++elapsed) {
     std::vector<std::string> transactions(8);
     for (std::string& bytes : transactions) {
@@ -446,7 +441,6 @@ TEST_F(MachineShortPaths, AgreeOnManyEditsOfALargeContiguousString) {
   const std::string sparse =
       value::hll::encode({}, /*dense=*/false).substr(0, 16) + std::string(8'192, '\1');
   for (int64_t elapsed = 1; elapsed <= 300; ++elapsed) {
-    if (elapsed == 100) apply(encode_raise(kOrigin, kLevelThree, 0));
     std::vector<std::string> transactions(1 + generator.below(20));
     for (std::string& bytes : transactions) bytes = random_string_edit(generator);
     if (elapsed % 2 == 1) {
@@ -460,7 +454,6 @@ TEST_F(MachineShortPaths, AgreeOnManyEditsOfALargeContiguousString) {
 
 TEST_F(MachineShortPaths, StoreAHyperLogLogOnceAndAgreeOnTheWorkOfItsEdits) {
   constexpr size_t kBytes = 64 << 10;
-  apply(encode_raise(kOrigin, kLevelThree, 0));
   const std::string dense = value::hll::encode({}, /*dense=*/true);
   apply({Transaction().put("k", dense).put("long", std::string(kBytes, ' ')).bytes()}, 1);
   // The reads leave room for some of the edits.

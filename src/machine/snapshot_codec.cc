@@ -26,11 +26,9 @@ static_assert(kPieceHeadBytes + 2 * kItemHeadBytesMax + 2 * kValueBytesMax < kFr
 // FrozenState::read() counts.
 constexpr uint64_t kReplyBytes = 8;
 constexpr uint64_t kEntryBytes = 32;
-// Names of tables, and replies, read at once.
-constexpr size_t kTablesAtOnce = 16;
 constexpr size_t kRepliesAtOnce = 16;
-// A piece takes no more than so many steps, however little there is in it: of tables that are empty
-// there may be many, with eight buckets each, and a step sees four.
+// A piece takes no more than so many steps, however little there is in it: there may be many tables
+// with a single key, which have eight buckets each, and a step sees four.
 constexpr size_t kStepsPerPiece = 4'096;
 // What elements count, by the work of the receiver: it also indexes the members of a sorted set.
 constexpr size_t kElementsPerStep = 4;
@@ -87,7 +85,6 @@ FrozenState::FrozenState(const Machine& machine, std::unique_ptr<store::FrozenVi
     : revision_(machine.revision()),
       applied_(machine.applied()),
       digest_(machine.digest()),
-      version_(state_version_of(machine.level())),
       piece_bytes_(piece_bytes),
       living_(machine.sessions()),
       whole_(bytes_of(machine)),
@@ -103,13 +100,11 @@ FrozenState::FrozenState(const Machine& machine, std::unique_ptr<store::FrozenVi
   writer.varint(machine.sessions().size());
   writer.varint(machine.tables().entries());
   encode(writer, machine.parameters());
-  if (version_ != kStateVersionOfLevelZero) {
-    put_item(writer, Item::kClock);
-    writer.i64(static_cast<int64_t>(machine.elapsed()));
-    const std::string marks = marks_item(machine.tables().store().marks());
-    room_for(marks.size()) += marks;
-  }
-  if (machine.level() >= kLevelFive && machine.stamps().last != machine.time()) {
+  put_item(writer, Item::kClock);
+  writer.i64(static_cast<int64_t>(machine.elapsed()));
+  const std::string marks = marks_item(machine.tables().store().marks());
+  room_for(marks.size()) += marks;
+  if (snapshot_has_last_stamp(machine.level()) && machine.stamps().last != machine.time()) {
     Writer stamp(room_for(kItemHeadBytesMax));
     put_item(stamp, Item::kLastStamp);
     stamp.i64(static_cast<int64_t>(machine.stamps().last));
@@ -126,7 +121,7 @@ std::string& FrozenState::room_for(size_t bytes) {
   if (fits || (!pieces_.empty() && pieces_.back().size() == kPieceHeadBytes)) return pieces_.back();
   std::string& piece = pieces_.emplace_back();
   Writer writer(piece);
-  writer.u8(version_);
+  writer.u8(kStateVersion);
   writer.u64(next_number_ + pieces_.size() - 1);
   return piece;
 }
@@ -176,7 +171,6 @@ void FrozenState::write_entry(const store::Table& table, const store::Entry& ent
 
 // The view hands out several entries at once, and nothing may come between a tree's items.
 void FrozenState::queue_tree(uint64_t table, const store::Entry& entry) {
-  RAM_CHECK(version_ == kStateVersion);
   FrozenTree tree{.kind = value::kind_of(entry.type()), .version = view_->hold(entry)};
   Writer writer(tree.item);
   const std::optional<End> end = entry.end();
@@ -222,19 +216,6 @@ bool FrozenState::read_trees() {
   return true;
 }
 
-// At level 0 empty ones belong to the state.
-bool FrozenState::read_tables() {
-  if (version_ != kStateVersionOfLevelZero) return false;
-  const store::Table* table = view_->table_from(tables_);
-  if (table == nullptr) return false;
-  for (size_t i = 0; i < kTablesAtOnce && table != nullptr; ++i) {
-    number_of(*table);
-    tables_ = table->number() + 1;
-    table = view_->table_from(tables_);
-  }
-  return true;
-}
-
 // Replies of the first session; its floor goes up to what was read.
 bool FrozenState::read_sessions() {
   if (sessions_.empty()) return false;
@@ -256,7 +237,7 @@ bool FrozenState::read_sessions() {
 // Few entries at a time: each may be large.
 bool FrozenState::read_on() {
   if (view_ == nullptr) return false;
-  if (read_tables() || read_sessions() || read_trees()) return true;
+  if (read_sessions() || read_trees()) return true;
   const bool more = view_->next(
       1, [&](const store::Table& table, const store::Entry& entry) { write_entry(table, entry); });
   if (more || !trees_.empty()) return true;

@@ -3,11 +3,10 @@
 // Grammar (base/codec.h has u8, u64, varint, bytes; docs/formats/snapshot.md has worked bytes):
 //
 //   state   = piece*, numbered 0, 1, 2, ...
-//   piece   = version:u8  number:u64  item*             the cluster's level + 1
-//   items   = begin  [clock marks]  table*  (session reply*)*
-//             (entry | ending | tree elements+)*  end,
-//             over all pieces in order; clock, marks and ending from version 2 on, where each
-//             table comes right before its first entry, and has one; trees from version 3 on
+//   piece   = version:u8  number:u64  item*             the version is 3
+//   items   = begin  clock  marks  [stamp]  (session reply*)*
+//             ([table] (entry | ending | tree elements+))*  end,
+//             over all pieces in order; each table comes right before its first entry, and has one
 //   begin   = 1:u8  revision:u64  applied:u64  time:i64  digest:u64
 //             tables:varint  sessions:varint  entries:varint  parameters (parameters.h)
 //   table   = 2:u8  name:bytes                        the first has number 0
@@ -23,6 +22,7 @@
 //                                                     (Tables::restore_mark)
 //   tree    = 10:u8  has_ttl:u8  [end:i64 wall:i64]  table:varint  key:bytes  revision:varint
 //             type:u8  count:varint  digest:u64       its elements follow (snapshot_trees.h)
+//   stamp   = 12:u8  last:i64                         the last record's wall time
 //
 // An item is never split: a piece is as large as it was asked to be, or smaller where there was
 // little to read, or holds one larger item. The order of tables, sessions and entries is free.
@@ -112,20 +112,17 @@ class FrozenState {
   void queue_tree(uint64_t table, const store::Entry& entry);
   // Reads a few items; false: that was the end.
   bool read_on();
-  bool read_tables();
   bool read_sessions();
   bool read_trees();
 
   const Revision revision_;
   const LogIndex applied_;
   const uint64_t digest_;
-  const uint8_t version_;
   const size_t piece_bytes_;
   const Sessions& living_;
   // What all replies and entries take, and those that were read.
   const uint64_t whole_;
   uint64_t read_ = 0;
-  size_t tables_ = 0;  // number from which on they were not looked at to be named; at level 0
   std::unordered_map<const store::Table*, uint64_t> numbers_;
   std::deque<FrozenSession> sessions_;       // that were not read to their ends,
   bool begun_ = false;                       // and whether the first of them was begun
@@ -157,6 +154,8 @@ class StateLoader {
   // one wanted (others may follow), or the state is bad, for good: begin again with another store.
   Status add(std::string_view piece);
 
+  // add() has failed because the snapshot is of a level below kLevelStoredMin.
+  bool is_too_old() const { return is_too_old_; }
   // All is here, its digest is right, and the store is published.
   bool complete() const { return stage_ == Stage::kComplete; }
   // Of what is here so far.
@@ -190,6 +189,8 @@ class StateLoader {
     tree::Draft* draft;
   };
 
+  // Sets is_too_old(), and returns the reason.
+  const char* refuse_as_too_old();
   // Each reads one item; null, or what is wrong with it.
   const char* read_item(Reader& reader);
   const char* read_begin(Reader& reader);
@@ -207,7 +208,7 @@ class StateLoader {
 
   const Order order_;
   Stage stage_ = Stage::kBegin;
-  uint8_t version_ = 0;  // of the pieces, the same for all
+  bool is_too_old_ = false;
   uint64_t next_number_ = 0;
   std::unique_ptr<Machine> machine_;
   // As announced.

@@ -70,7 +70,7 @@ TEST(StateCodec, AStateComesBackAsItWas) {
     EXPECT_EQ(machine->applied(), node->machine().applied());
     EXPECT_EQ(machine->time(), static_cast<WallMs>(2000));
     EXPECT_EQ(machine->parameters(), Node::parameters());
-    EXPECT_EQ(machine->tables().count(), 2u);
+    EXPECT_EQ(machine->tables().count(), 1u);
     EXPECT_EQ(loaded.store->revision(), machine->revision());
     EXPECT_EQ(loaded.store->applied(), machine->applied());
     const Session* session = machine->sessions().find(kMine);
@@ -80,61 +80,21 @@ TEST(StateCodec, AStateComesBackAsItWas) {
   }
 }
 
-// The bytes of version 1, as in docs/formats/snapshot.md: those of commit aa66af5, and of every
-// cluster of level 0.
-const std::string& golden() {
-  // clang-format off
-  static const std::string bytes = from_hex(
-      "01 0000000000000000 "  // version, number
-      // begin: revision, applied, time, digest; a table, a session, an entry; parameters
-      "01 0100000000000000 0100000000000000 e803000000000000 75c33544179efa59 01 01 01 "
-      "03 1111000000000000 2222000000000000 00 "
-      "0065cd1d00000000 05000000 01 c8000000 "
-      "02 0174 "                      // table
-      "03 0700000000000000 02 00 "    // session: applied up to 2, no floor
-      "04 00 01 01 00 "               // reply: revision 1, one answer, nothing
-      "04 00 00 01 03020176 "         // reply: no revision, one answer, "v"
-      "05 00 016b 01 00 0176 "        // entry
-      "06");                          // end
-  // clang-format on
-  return bytes;
-}
-
-TEST(StateFormat, VersionOneHasTheseBytes) {
-  Node node;
-  ASSERT_TRUE(node.apply(record_of(
-      kMine, 1, 0, {Transaction().put("k", "v").bytes(), Transaction().get("k").bytes()}, 1000)));
-  std::unique_ptr<FrozenState> frozen = node.machine().freeze();
-  const std::vector<std::string> pieces = pieces_of(*frozen);
-  ASSERT_EQ(pieces.size(), 1u);
-  EXPECT_EQ(to_hex(pieces[0]), to_hex(golden()));
-}
-
-TEST(StateFormat, VersionOneIsRead) {
-  Loaded loaded;
-  const Status status = loaded.add_all({golden()});
-  ASSERT_TRUE(status.ok()) << status.message();
-  Node node(std::move(loaded.store), loaded.loader->take());
-  EXPECT_EQ(node.value("k"), "v");
-  EXPECT_EQ(node.machine().sessions().find(kMine)->last(), Sequence(2));
-  EXPECT_EQ(node.machine().tables().changed("t"), Revision(1));
-}
-
-// Version 2, as documented there.
+// The example of docs/formats/snapshot.md.
 std::unique_ptr<Node> ending() {
-  auto node = std::make_unique<Node>();
+  auto node = std::make_unique<Node>(kLevelFive);
   EXPECT_TRUE(node->apply(record_of(
       kMine, 1, 0, {Transaction().put("k", "v").put_for("l", "w", 500).bytes()}, 1000, 77)));
   return node;
 }
 
-const std::string& golden_two() {
+const std::string& golden() {
   // clang-format off
   static const std::string bytes = from_hex(
-      "02 0000000000000000 "
-      "01 0100000000000000 0100000000000000 e803000000000000 1e1b7b4bef950164 01 01 02 "
+      "03 0000000000000000 "
+      "01 0100000000000000 0100000000000000 e803000000000000 a257d1c18a8149d9 01 01 02 "
       "04 1111000000000000 2222000000000000 00 "
-      "0065cd1d00000000 05000000 01 c8000000 01 00f2052a01000000 0000000000000000 "
+      "0065cd1d00000000 05000000 01 c8000000 05 00f2052a01000000 0000000000000000 "
       "07 4d00000000000000 "  // clock
       "09 01 f910 01 "        // marks: that of the table
       "03 0700000000000000 01 00 "
@@ -147,26 +107,47 @@ const std::string& golden_two() {
   return bytes;
 }
 
-TEST(StateFormat, VersionTwoHasTheseBytes) {
+TEST(StateFormat, TheExampleHasTheseBytes) {
   const std::unique_ptr<Node> node = ending();
   const std::vector<std::string> pieces = pieces_of(*node->machine().freeze());
   ASSERT_EQ(pieces.size(), 1u);
-  EXPECT_EQ(to_hex(pieces[0]), to_hex(golden_two()));
+  EXPECT_EQ(to_hex(pieces[0]), to_hex(golden()));
 }
 
-TEST(StateFormat, VersionTwoIsRead) {
+TEST(StateFormat, TheExampleIsRead) {
   Loaded loaded;
-  const Status status = loaded.add_all({golden_two()});
+  const Status status = loaded.add_all({golden()});
   ASSERT_TRUE(status.ok()) << status.message();
   EXPECT_EQ(loaded.loader->take()->digest(), ending()->machine().digest());
 }
 
-TEST(StateFormat, AVersionHoldsNothingOfALaterOne) {
-  for (const auto& [version, bytes] : {std::pair('\1', golden_two()), std::pair('\2', golden())}) {
-    std::string piece = bytes;
-    piece[0] = version;
+TEST(StateFormat, LevelsBelowThreeAreRefusedAsTooOld) {
+  // The first pieces of ram 0.1, 0.2 and 0.3, up to the end of their parameters.
+  const std::string begin =
+      "0000000000000000 01 0100000000000000 0100000000000000 e803000000000000 1e1b7b4bef950164 "
+      "01 01 02";
+  const std::string common =
+      "1111000000000000 2222000000000000 00 0065cd1d00000000 05000000 01 c8000000";
+  const std::string rest = "00f2052a01000000 0000000000000000";
+  for (const std::string& hex :
+       {"01" + begin + "03" + common, "02" + begin + "04" + common + "01" + rest,
+        "03" + begin + "04" + common + "02" + rest}) {
     Loaded loaded;
-    EXPECT_FALSE(loaded.add_all({piece}).ok());
+    const Status status = loaded.loader->add(from_hex(hex));
+    EXPECT_EQ(status.code(), Code::kInvalid) << hex;
+    EXPECT_EQ(status.message(), "snapshot: its format level is below 3") << hex;
+    EXPECT_TRUE(loaded.loader->is_too_old()) << hex;
+    EXPECT_FALSE(loaded.add_all({golden()}).ok());
+  }
+  EXPECT_TRUE(Loaded().loader->add(from_hex("03" + begin + "04" + common + "03" + rest)).ok());
+}
+
+TEST(StateFormat, OtherFaultsDoNotCountAsTooOld) {
+  for (const std::string& piece :
+       {'\0' + golden().substr(1), '\4' + golden().substr(1), golden().substr(0, 60)}) {
+    Loaded loaded;
+    EXPECT_FALSE(loaded.loader->add(piece).ok());
+    EXPECT_FALSE(loaded.loader->is_too_old());
   }
 }
 
@@ -178,7 +159,7 @@ TEST(StateCodec, EndsAndTheTimeTheyGoByComeBack) {
   const std::unique_ptr<Machine> machine = loaded.loader->take();
   EXPECT_EQ(machine->digest(), node->machine().digest());
   EXPECT_EQ(machine->elapsed(), ElapsedMs(77));
-  EXPECT_EQ(machine->level(), Level{1});
+  EXPECT_EQ(machine->level(), kLevelFive);
   EXPECT_EQ(loaded.store->ending(), 1u);
   const store::Entry* entry =
       loaded.store->find(*loaded.store->find_table("t"), loaded.store->key("l"));
@@ -344,7 +325,7 @@ TEST(StateCodec, FewLargeEntriesBesideManySmallOnesCountByTheirBytes) {
   EXPECT_LE(error_of_read(node), 0.12);
 }
 
-TEST(StateCodec, APieceOfManyEmptyTablesTakesNoLongerThanOthers) {
+TEST(StateCodec, APieceOfManySmallTablesTakesNoLongerThanOthers) {
   Node node;
   constexpr size_t kTables = 20'000;
   for (size_t i = 0; i < kTables;) {
@@ -352,8 +333,6 @@ TEST(StateCodec, APieceOfManyEmptyTablesTakesNoLongerThanOthers) {
     for (size_t n = 0; n < 1000; ++n, ++i) transaction.in(std::to_string(i)).put("k", "v");
     node.run(transaction);
   }
-  node.run(Transaction().clear_all());
-  node.run(Transaction().in("12345").put("k", "v"));
   std::unique_ptr<FrozenState> frozen = node.machine().freeze(size_t{1} << 20);
   std::vector<std::string> pieces;
   for (std::string piece; frozen->next_piece(piece);) {

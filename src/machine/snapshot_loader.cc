@@ -42,13 +42,14 @@ Status StateLoader::add(std::string_view piece) {
   const uint8_t version = reader.u8();
   const uint64_t number = reader.u64();
   if (!reader.ok()) return Status::invalid("snapshot: not a piece");
-  if (version < kStateVersionOfLevelZero || version > kStateVersion) {
+  const bool begins_old_version =
+      stage_ == Stage::kBegin && number == 0 && version != 0 && version < kStateVersion;
+  if (version != kStateVersion && !begins_old_version) {
     return Status::invalid("snapshot: unknown format version");
   }
   if (number < next_number_) return {};
   if (number > next_number_) return Status::invalid("snapshot: a piece is missing");
-  if (number == 0) version_ = version;
-  const char* wrong = version == version_ ? nullptr : "pieces of several versions";
+  const char* wrong = begins_old_version ? refuse_as_too_old() : nullptr;
   while (wrong == nullptr && !reader.rest().empty()) {
     wrong = stage_ == Stage::kComplete ? "bytes after its end" : read_item(reader);
   }
@@ -72,6 +73,11 @@ std::unique_ptr<Machine> StateLoader::give_up() {
   tree_.reset();
   drafts_.clear();
   return std::move(machine_);
+}
+
+const char* StateLoader::refuse_as_too_old() {
+  is_too_old_ = true;
+  return "its format level is below 3";
 }
 
 const char* StateLoader::read_item(Reader& reader) {
@@ -102,7 +108,7 @@ const char* StateLoader::read_item(Reader& reader) {
     case Item::kElements:
       return read_elements(reader);
     case Item::kLastStamp:
-      if (machine_->level() < kLevelFive) break;
+      if (!snapshot_has_last_stamp(machine_->level())) break;
       machine_->stamps_.last = static_cast<WallMs>(reader.i64());
       return reader.ok() && machine_->stamps_.last < machine_->time() ? nullptr : "bad stamp";
     case Item::kEnd:
@@ -120,10 +126,10 @@ const char* StateLoader::read_begin(Reader& reader) {
   tables_ = reader.varint();
   sessions_ = reader.varint();
   entries_ = reader.varint();
+  if (has_unsupported_level(reader)) return refuse_as_too_old();
   machine_->set_parameters(decode_parameters(reader));
   if (!reader.ok()) return "bad beginning";
   if (revision_.value >= kCounterMax || applied_.value >= kCounterMax) return "bad counters";
-  if (version_ != state_version_of(machine_->level())) return "a level of another version";
   if (order_ == Order::kClusters) machine_->take_order();
   stage_ = Stage::kItems;
   return nullptr;
@@ -131,9 +137,7 @@ const char* StateLoader::read_begin(Reader& reader) {
 
 const char* StateLoader::read_table(Reader& reader) {
   const std::string_view name = reader.bytes();
-  if (!reader.ok() || !is_table_name(name) || level_of_table(name) > machine_->level()) {
-    return "bad table";
-  }
+  if (!reader.ok() || !is_table_name(name)) return "bad table";
   const size_t of_clients = Tables::is_internal(name) ? 0 : 1;
   if (!machine_->tables_.has_room(1, of_clients, machine_->level())) return "too many tables";
   if (machine_->tables_.find(name) != nullptr) return "a table twice";
@@ -178,18 +182,15 @@ const char* StateLoader::read_reply(Reader& reader) {
 }
 
 const char* StateLoader::read_clock(Reader& reader) {
-  if (version_ == kStateVersionOfLevelZero) return "an item of a later version";
   machine_->elapsed_ = static_cast<ElapsedMs>(reader.i64());
   return reader.ok() && machine_->elapsed_ >= ElapsedMs(0) ? nullptr : "bad clock";
 }
 
 const char* StateLoader::read_ending(Reader& reader) {
-  if (version_ == kStateVersionOfLevelZero) return "an item of a later version";
   return read_entry(reader, read_expiry(reader));
 }
 
 const char* StateLoader::read_marks(Reader& reader) {
-  if (version_ == kStateVersionOfLevelZero) return "an item of a later version";
   for (uint64_t left = reader.varint(); left > 0 && reader.ok(); --left) {
     const uint64_t mark = reader.varint();
     const Revision revision(reader.varint());
@@ -211,7 +212,6 @@ const char* StateLoader::read_entry_head(Reader& reader, EntryHead& head) {
       !head.revision || head.revision > revision_) {
     return "bad entry";
   }
-  if (head.type != 0 && version_ != kStateVersion) return "a type of a later version";
   head.table = tables.all()[number].get();
   const store::Key key = tables.key(head.key);
   const uint64_t entries_left = entries_ - std::min(entries_, tables.entries());
@@ -232,7 +232,6 @@ const char* StateLoader::read_entry(Reader& reader, const std::optional<End>& en
 }
 
 const char* StateLoader::read_tree(Reader& reader) {
-  if (version_ != kStateVersion) return "an item of a later version";
   std::optional<End> end;
   if (reader.flag()) end = read_expiry(reader);
   EntryHead head{};
@@ -284,16 +283,12 @@ const char* StateLoader::read_end() {
   if (machine.tables_.count() != tables_) return "tables are missing";
   const auto is_empty = [&](const auto& table) { return machine.tables_.size(*table) == 0; };
   const auto& tables = machine.tables_.all();
-  if (!machine.tables_.empty_stay() && std::any_of(tables.begin(), tables.end(), is_empty)) {
-    return "a table without keys";
-  }
+  if (std::any_of(tables.begin(), tables.end(), is_empty)) return "a table without keys";
   if (machine.sessions_.size() != sessions_) return "sessions are missing";
   if (machine.tables_.entries() != entries_) return "entries are missing";
   if (!machine.tables_.restore_orders()) return "a key order does not fit its table";
   machine.tables_.pause_expiry_of_imports();
   machine.revision_ = revision_;
-  // At level 0 it has no marks, and what readers saw before may have changed.
-  if (version_ == kStateVersionOfLevelZero) machine.tables_.mark_all(revision_);
   if (machine.digest() != digest_) return "its digest is wrong";
   if (!machine.load_shard_table()) return "a malformed row in the table of shards";
   machine.publish_with_slots(applied_);

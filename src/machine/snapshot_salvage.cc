@@ -60,10 +60,9 @@ void StateSalvager::add(std::string_view piece) {
 void StateSalvager::on_loss() {
   Machine& machine = *loader_.machine_;
   if (!losses_ && !has_beginning_) {
-    loader_.version_ = kStateVersion;
     loader_.revision_ = kAboveAnyRevision;
     loader_.applied_ = {};
-    machine.set_parameters({.level = kLevelThree});
+    machine.set_parameters({.level = kLevelStoredMin});
   }
   if (!losses_) losses_.emplace();
   loader_.stage_ = StateLoader::Stage::kItems;

@@ -22,13 +22,6 @@ using testing::pieces_of;
 using testing::to_hex;
 
 struct Source {
-  explicit Source(Level level = kLevelTwo) : machine(store, parameters_at(level)) {}
-  static Parameters parameters_at(Level level) {
-    Parameters parameters = testing::Node::parameters();
-    parameters.level = level;
-    return parameters;
-  }
-
   // One record that changes `key`.
   template <class Edit>
   void write(std::string_view key, Kind kind, const Edit& edit, std::optional<End> end = {}) {
@@ -63,7 +56,7 @@ struct Source {
   }
 
   store::Store store{1};
-  Machine machine;
+  Machine machine{store, testing::Node::parameters()};
 };
 
 struct Receiver {
@@ -180,11 +173,6 @@ TEST(SnapshotTrees, VersionThreeHasTheseBytes) {
   tree::Draft& list = drafts.create(tree::Order::kPosition);
   ASSERT_TRUE(list.append({{{.value = "a"}, {.value = "b"}}}));
   EXPECT_EQ(list.version().digest(), 0xb57b7a6ff620b959U);
-}
-
-TEST(SnapshotTrees, LevelOneStillGetsVersionTwo) {
-  Source source(kLevelOne);
-  EXPECT_EQ(pieces_of(*source.machine.freeze()).at(0)[0], 2);
 }
 
 TEST(SnapshotTrees, TheLoaderNamesWhatIsWrong) {

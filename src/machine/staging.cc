@@ -122,10 +122,8 @@ void Staging::run(ReadAhead& parts, const value::Now& now, NodeId origin, size_t
 
 void Staging::conclude(size_t& work_left, value::Reply& reply) {
   const size_t work = work_.bytes() + reply.encoded_size();
-  const bool is_applied = reply.outcome == value::Outcome::kApplied;
-  // At level 0 what fails counts for nothing, as members of 0.1 have it.
-  if (is_applied || !tables_.empty_stay()) work_left -= std::min(work_left, work);
-  if (is_applied) {
+  work_left -= std::min(work_left, work);
+  if (reply.outcome == value::Outcome::kApplied) {
     reply.answers = parts_->operations();
   } else {
     std::string().swap(reply.answer_bytes);
@@ -167,7 +165,7 @@ value::Outcome Staging::conclude_single(value::Outcome outcome,
   if (const value::Outcome left = room(answers.mark().bytes); left != value::Outcome::kApplied) {
     return left;
   }
-  changes_ = outcome == value::Outcome::kApplied && is_changed(single_.item);
+  changes_ = outcome == value::Outcome::kApplied && single_.item.cell.is_touched();
   return outcome;
 }
 

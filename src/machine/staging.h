@@ -3,8 +3,8 @@
 // What it has changed so far stands in an overlay over the store: per key the value it leaves, per
 // table whether it was cleared. So a failing operation leaves nothing behind, each operation sees
 // those before it, and the store is told at most once of a key. "Changed" is the difference between
-// the state before and after: to put the value that is there already is a change. From level 3 on,
-// a key that is created and erased again counts as erased, so that WATCH sees it.
+// the state before and after: to put the value that is there already is a change. A key that is
+// created and erased again counts as erased, so that WATCH sees it.
 //
 // A step that fails alone is undone here, too: a cell is saved when the step first looks at it, and
 // put back. What a failing step took of its record's room stays taken.
@@ -221,15 +221,10 @@ class Staging {
 
   value::Outcome run_items(ReadAhead& parts, value::AnswerWriter& answers);
   void apply_items(Revision revision, ChangeSink* sink);
-  bool counts_brief_keys() const { return work_.now().level >= kLevelThree; }
-  bool is_changed(const Item& item) const {
-    return item.cell.is_touched() &&
-           (item.cell.exists() || item.base != nullptr || counts_brief_keys());
-  }
   // Whether the transaction has created the key, and has then erased it or cleared its table.
   bool is_brief(const Item& item) const {
     return item.base == nullptr && (!item.cell.exists() || is_void(item)) &&
-           item.cell.is_touched() && !item.is_stale && counts_brief_keys();
+           item.cell.is_touched() && !item.is_stale;
   }
   void note_brief(std::string_view table, const Item& item, Revision revision, ChangeSink* sink);
   void write(Tables::Table& table, std::string_view name, const Item& item, Revision revision,

@@ -44,7 +44,7 @@ void Staging::put(Tables::Table& table, const Item& item, Revision revision) {
   if (sink != nullptr) sink->on_changed(revision, table, item.key.bytes, value::Cell());
 }
 
-// Requires: is_changed(item).
+// Requires: the cell is touched.
 void Staging::write(Tables::Table& table, std::string_view name, const Item& item,
                     Revision revision, ChangeSink* sink) {
   if (item.cell.exists()) {
@@ -72,9 +72,7 @@ void Staging::apply_single(Revision revision, ChangeSink* sink) {
   Tables::Table& table = *single_.table;
   write(table, single_.table_name, single_.item, revision, sink);
   tables_.commit_orders(revision);
-  if (!cell.exists() && !tables_.empty_stay() && tables_.size(table) == 0) {
-    tables_.drop(table);
-  }
+  if (!cell.exists() && tables_.size(table) == 0) tables_.drop(table);
 }
 
 [[gnu::noinline]] void Staging::apply_portions(Revision& revision, ChangeSink* sink) {
@@ -87,7 +85,7 @@ void Staging::apply_single(Revision revision, ChangeSink* sink) {
     if (item.is_stale || item.cell.touches() == item.touches_before) continue;
     const TableUse& use = uses_[item.use];
     if (item.is_revisited) item.base = tables_.find(*use.table, item.key);
-    if (!is_changed(item)) continue;
+    if (!item.cell.is_touched()) continue;
     if (portion != item.portion) {
       tables_.commit_orders(revision);
       portion = item.portion;
@@ -126,12 +124,12 @@ void Staging::apply_single(Revision revision, ChangeSink* sink) {
       note_brief(uses_[item.use].name, item, revision, sink);
       continue;
     }
-    if (!is_changed(item) || is_void(item)) continue;
+    if (!item.cell.is_touched() || is_void(item)) continue;
     write(*uses_[item.use].table, uses_[item.use].name, item, revision, sink);
     removes_keys |= !item.cell.exists();
   }
   tables_.commit_orders(revision);
-  if (removes_keys && !tables_.empty_stay()) drop_emptied();
+  if (removes_keys) drop_emptied();
   if (work_.now().is_import && tables_.changed(value::kImportsTable) == revision) {
     tables_.pause_expiry_of_imports();
   }

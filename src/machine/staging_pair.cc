@@ -96,7 +96,7 @@ bool have_same_key(const value::Operation& one, const value::Operation& other) {
     if (outcome != value::Outcome::kApplied) return outcome;
     if (first.cell.touches() != touches) pair_.first_edits.push_back(&operation);
   }
-  changes_ = is_changed(first) || (pair_.has_second && is_changed(pair_.second.item));
+  changes_ = first.cell.is_touched() || (pair_.has_second && pair_.second.item.cell.is_touched());
   return value::Outcome::kApplied;
 }
 
@@ -123,7 +123,7 @@ bool Staging::add_move_to_series(Revision revision, ChangeSink* sink) {
 
 [[gnu::noinline]] void Staging::apply_pair(Revision revision, ChangeSink* sink) {
   Tables::Table& table = *single_.table;
-  if (is_changed(single_.item)) {
+  if (single_.item.cell.is_touched()) {
     if (!add_move_to_series(revision, sink)) {
       write(table, single_.table_name, single_.item, revision, sink);
     }
@@ -133,11 +133,10 @@ bool Staging::add_move_to_series(Revision revision, ChangeSink* sink) {
     series_.clear();
   }
   const Single& second = pair_.second;
-  if (pair_.has_second && is_changed(second.item)) {
+  if (pair_.has_second && second.item.cell.is_touched()) {
     write(*second.table, second.table_name, second.item, revision, sink);
   }
   tables_.commit_orders(revision);
-  if (tables_.empty_stay()) return;
   const bool has_other_table = pair_.has_second && second.table != &table;
   if (tables_.size(table) == 0) tables_.drop(table);
   if (has_other_table && tables_.size(*second.table) == 0) tables_.drop(*second.table);

@@ -3,8 +3,6 @@
 
 #include <cstdint>
 
-#include "base/level.h"
-
 namespace ram::machine {
 
 enum class StateItem : uint8_t {
@@ -22,12 +20,6 @@ enum class StateItem : uint8_t {
   kLastStamp = 12,
 };
 
-inline constexpr uint8_t kStateVersionOfLevelZero = 1;
-inline constexpr uint8_t kStateVersionOfLevelOne = 2;
 inline constexpr uint8_t kStateVersion = 3;
-constexpr uint8_t state_version_of(Level level) {
-  if (level == kLevelZero) return kStateVersionOfLevelZero;
-  return level == kLevelOne ? kStateVersionOfLevelOne : kStateVersion;
-}
 
 }  // namespace ram::machine

@@ -76,7 +76,9 @@ value::Answer first_answer(const value::Reply& reply) {
 // Two nodes that apply the same records. The second can be replaced by a snapshot of the first.
 class Pair : private ReplySink {
  public:
-  Pair() : slot_(std::make_unique<store::Store>(1)), machine_(slot_.current(), parameters()) {
+  Pair()
+      : slot_(std::make_unique<store::Store>(1)),
+        machine_(slot_.current(), testing::Node::parameters()) {
     send_snapshot();
   }
 
@@ -129,11 +131,6 @@ class Pair : private ReplySink {
   }
 
  private:
-  static Parameters parameters() {
-    Parameters parameters = testing::Node::parameters();
-    parameters.level = kLevelTwo;
-    return parameters;
-  }
   void on_reply(Sequence, const value::Reply& reply) override { reply_ = reply; }
   void on_gap(Sequence, Sequence) override { FAIL(); }
 

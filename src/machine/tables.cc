@@ -127,7 +127,7 @@ bool Tables::is_internal(std::string_view name) {
 }
 
 bool Tables::has_room(size_t more, size_t of_clients, Level level) const {
-  if (level < kLevelFour) return count() + more <= kTablesMax;
+  if (!has_room_for_internal_tables(level)) return count() + more <= kTablesMax;
   return count() - internal_count_ + of_clients <= kTablesMax && count() + more <= 2 * kTablesMax;
 }
 
@@ -269,7 +269,7 @@ Revision Tables::changed(std::string_view table) const {
 // ---- tables that go ----
 
 [[gnu::noinline]] void Tables::drop(Table& table) {
-  RAM_CHECK(size(table) == 0 && !empty_stay_);
+  RAM_CHECK(size(table) == 0);
   names_sum_ -= table.name_hash;
   if (is_internal(table.name)) --internal_count_;
   by_name_.erase(table.name);
@@ -318,9 +318,7 @@ void Tables::check_invariants() const {
     entries_sum += table->sum;
     names_sum += table->name_hash;
     if (is_internal(table->name)) ++internal_count;
-    RAM_CHECK(size(*table) != 0 || table->sum == 0);
-    RAM_CHECK(size(*table) != 0 || table->bytes == 0);
-    RAM_CHECK(size(*table) != 0 || empty_stay_);
+    RAM_CHECK(size(*table) != 0);
     RAM_CHECK(tables_[table->place] == table);
     RAM_CHECK(has_its_order(*table));
   }

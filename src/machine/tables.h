@@ -2,8 +2,7 @@
 //
 // What an entry has in the digest is taken out before the store is told, while it is there to be
 // read. How many tables there are decides a reply (kTooManyTables), so which there are is part
-// of the state and of the digest: at level 0 each one that ever had a key, from level 1 on those
-// that have one.
+// of the state and of the digest: those that have a key.
 //
 // It keeps the store's marks, too (store/change_stamps.h): of each table, and of the keys that go.
 // And it keeps the key order of each ordered table (value/tables/ordered_tables.h).
@@ -57,8 +56,8 @@ class Tables {
   Table& make(std::string_view name);
   // Whether the table is ram's own: a system table, or one with the positions of `ram load`.
   static bool is_internal(std::string_view name);
-  // Whether `more` tables fit, of which `of_clients` are not internal. From level 4 on, only those
-  // count towards kTablesMax, and internal tables have at least as much room of their own.
+  // Whether `more` tables fit, of which `of_clients` are not internal. Only those count towards
+  // kTablesMax if has_room_for_internal_tables(), and all together may then be twice as many.
   bool has_room(size_t more, size_t of_clients, Level level) const;
 
   store::Key key(std::string_view bytes) const { return store_.key(bytes); }
@@ -107,13 +106,7 @@ class Tables {
   // Call it after the rows of import mode have changed, or were restored. O(tables).
   void pause_expiry_of_imports();
 
-  // The cluster is above level 0: empty tables go, now and after each transaction.
-  void let_empty_go() {
-    empty_stay_ = false;
-    drop_empty();
-  }
-  bool empty_stay() const { return empty_stay_; }
-  // Requires: it has no keys. What is done above level 0, when a transaction is over.
+  // Requires: it has no keys. A table that a transaction has emptied is dropped at its end.
   void drop(Table& table);
   void drop_empty();
 
@@ -187,7 +180,6 @@ class Tables {
   tree::Drafts drafts_;
   std::vector<Table*> reordered_;  // those that have a draft
   std::vector<Flush> flushes_;
-  bool empty_stay_ = true;
   size_t internal_count_ = 0;
   uint64_t entries_ = 0;
   uint64_t bytes_ = 0;

@@ -1,4 +1,4 @@
-// What counts towards a transaction's work limit at levels 2 and 3.
+// What counts towards a transaction's work limit.
 #include <memory>
 #include <string>
 
@@ -18,12 +18,10 @@ using testing::Transaction;
 using value::ArgumentWriter;
 using value::Outcome;
 
-Outcome outcome_at(Level level, const Transaction& setup, const Transaction& transaction) {
+Outcome outcome_of(const Transaction& setup, const Transaction& transaction) {
   constexpr NodeId kOrigin{7};
   store::Store store(/*hash_seed=*/1);
-  Parameters parameters;
-  parameters.level = level;
-  Machine machine(store, parameters);
+  Machine machine(store, Parameters());
   const std::string record =
       testing::record_of(kOrigin, 1, 0, {setup.bytes(), transaction.bytes()}, 1, 1);
   EXPECT_TRUE(machine.apply(machine.applied().next(), record, nullptr, NodeId()));
@@ -38,11 +36,6 @@ class WorkLimits : public ::testing::Test {
     for (int i = 0; i < 31; ++i) edits_.get("ballast");
   }
 
-  void expect_fits_from_level_three() const {
-    EXPECT_EQ(outcome_at(kLevelTwo, setup_, edits_), Outcome::kTooLarge);
-    EXPECT_EQ(outcome_at(kLevelThree, setup_, edits_), Outcome::kApplied);
-  }
-
   Transaction setup_;
   Transaction edits_;
 };
@@ -55,7 +48,7 @@ TEST_F(WorkLimits, ADenseHyperLogLogCountsOnce) {
     edits_.step().operation(ArgumentWriter().add(update).in(
         {.kind = value::kRaiseRegisters, .table = "t", .key = "p"}));
   }
-  expect_fits_from_level_three();
+  EXPECT_EQ(outcome_of(setup_, edits_), Outcome::kApplied);
 }
 
 TEST_F(WorkLimits, AnEighthOfAShortValueCountsForAnEdit) {
@@ -68,12 +61,12 @@ TEST_F(WorkLimits, AnEighthOfAShortValueCountsForAnEdit) {
         .operation(
             ArgumentWriter().add("x").in({.kind = value::kPatch, .table = "t", .key = patched}));
   }
-  expect_fits_from_level_three();
+  EXPECT_EQ(outcome_of(setup_, edits_), Outcome::kApplied);
   for (int i = 0; i < 100; ++i) {
     setup_.put(std::to_string(i), text);
     edits_.append(std::to_string(i), "x");
   }
-  EXPECT_EQ(outcome_at(kLevelThree, setup_, edits_), Outcome::kTooLarge);
+  EXPECT_EQ(outcome_of(setup_, edits_), Outcome::kTooLarge);
 }
 
 TEST_F(WorkLimits, AnAnsweredElementDoesNotCountTwice) {
@@ -82,7 +75,7 @@ TEST_F(WorkLimits, AnAnsweredElementDoesNotCountTwice) {
   for (int i = 0; i < kCount; ++i) elements.add("an element of the list");
   setup_.operation(elements.in({.kind = value::kListPush, .table = "t", .key = "l"}));
   edits_.operation({.kind = value::kListPop, .table = "t", .key = "l", .delta = kCount});
-  expect_fits_from_level_three();
+  EXPECT_EQ(outcome_of(setup_, edits_), Outcome::kApplied);
 }
 
 }  // namespace work_limits_test

@@ -36,10 +36,7 @@ class FrozenView {
 
   Revision revision() const { return revision_; }
 
-  // The first table of the state, by number, from `number` on; null: there is none.
-  const Table* table_from(size_t number) const;
-
-  // Restricts the view to `tables`, which are from table_from(). next() then hands out all entries
+  // Restricts the view to `tables`, which are of its state. next() then hands out all entries
   // of each before any of the next. Requires: nothing was written or handed out since the view
   // began.
   void choose(std::vector<const Table*> tables);
@@ -91,6 +88,8 @@ class FrozenView {
 
   explicit FrozenView(Store& store);
 
+  // The first table of the state, by number, from `number` on; null: there is none.
+  const Table* table_from(size_t number) const;
   bool needs(const Table& table) const;
   // A table's place is its number, or its index in chosen_; places() if the view does not read it.
   size_t place_of(const Table& table) const;

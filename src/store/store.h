@@ -121,8 +121,9 @@ class Store {
   Revision revision() const { return Revision(published_.load(std::memory_order_acquire)); }
   LogIndex applied() const { return LogIndex(applied_.load(std::memory_order_acquire)); }
 
-  // The cluster's, as the store's owner last set it. Any thread. relaxed: it only ever rises, and a
-  // reader that sees an older one does what is safe at both.
+  // The cluster's, as the store's owner last set it; until then, kLevelServedMin. Any thread.
+  // relaxed: once the store has readers it only rises, and a reader that sees an older one does
+  // what is safe at both.
   Level level() const { return level_.load(std::memory_order_relaxed); }
   void set_level(Level level) { level_.store(level, std::memory_order_relaxed); }
 
@@ -278,7 +279,7 @@ class Store {
   // Written once per record, read by everyone.
   alignas(kNoSharing) std::atomic<uint64_t> published_{0};
   std::atomic<uint64_t> applied_{0};
-  std::atomic<Level> level_{kLevelZero};
+  std::atomic<Level> level_{kLevelServedMin};
   bool has_data_ = true;
   std::atomic<ServedSlots> served_slots_{ServedSlots()};
   LoggedUsers logged_users_;

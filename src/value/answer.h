@@ -3,8 +3,8 @@
 // Answers are sent to other nodes only inside a snapshot (docs/formats/snapshot.md):
 //
 //   answers = answer*, where answer = 0:u8 (nothing) | 1:u8 number:zigzag | 2:u8 value:bytes
-//                                    | 3:u8 outcome:u8 (from level 1 on)
-//                                    | 4:u8 number:zigzag value:bytes (from level 2 on)
+//                                    | 3:u8 outcome:u8
+//                                    | 4:u8 number:zigzag value:bytes
 //   a list is the last form: the number of its answers, and those answers
 //   trailing "nothing" is not written
 //
@@ -34,15 +34,13 @@ enum class Outcome : uint8_t {
   kTooManyTables = 4,  // it would make more than kTablesMax
   kTooLarge = 5,       // its answers and appended values exceed kTransactionBytesMax
   kOverloaded = 6,     // those of its record exceed kRecordWorkBytesMax; the same call may succeed
-  // From level 2 on.
-  kWrongKind = 7,   // the key holds another kind of value
-  kNoKey = 8,       // the operation needs a key that is absent
-  kOutOfRange = 9,  // an index or an id is not in the range that the operation needs
-  kNoGroup = 10,    // the consumer group does not exist
-  kExists = 11,     // what the operation is to create exists already
-  // From level 3 on.
-  kReadOnly = 12,   // it would change a table in import mode
-  kNotServed = 13,  // it names a hash slot that this shard does not serve
+  kWrongKind = 7,      // the key holds another kind of value
+  kNoKey = 8,          // the operation needs a key that is absent
+  kOutOfRange = 9,     // an index or an id is not in the range that the operation needs
+  kNoGroup = 10,       // the consumer group does not exist
+  kExists = 11,        // what the operation is to create exists already
+  kReadOnly = 12,      // it would change a table in import mode
+  kNotServed = 13,     // it names a hash slot that this shard does not serve
 };
 inline constexpr uint8_t kOutcomes = 14;
 

@@ -15,7 +15,7 @@ void Cell::change(int64_t number) {
 
 void Cell::append(std::string_view suffix, Work& work) {
   if (form_ != Form::kText) {
-    // The few bytes of a sum that was just computed are not counted, as level 0 defines it.
+    // The few bytes of a sum that was just computed are not counted.
     if (form_ != Form::kNumber) work.spend_on_copy(size_);
     std::string& text = work.new_text();
     text.assign(value());

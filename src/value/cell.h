@@ -255,12 +255,9 @@ class Work {
   // A value is copied for an edit. If it is too short to be a tree, that is not the caller's
   // choice, and only an eighth counts.
   void spend_on_copy(size_t bytes) {
-    const bool is_reduced =
-        bytes > kElementBytes && bytes <= kContiguousBytesMax && counts_as_level_three();
+    const bool is_reduced = bytes > kElementBytes && bytes <= kContiguousBytesMax;
     spend(is_reduced ? std::max(bytes / 8, kElementBytes) : bytes);
   }
-  // Level 3 counts less work. An attempt always counts that way, and leaves a refusal to the log.
-  bool counts_as_level_three() const { return now_.level >= kLevelThree || on_attempt(); }
 
   // Returns an empty buffer that lives until reset().
   std::string& new_text();
@@ -279,8 +276,8 @@ class Work {
   // These return false if the transaction is over its limit. The operation then stops, and fails
   // with kTooLarge.
   //
-  // `elements` are examined or answered. `bytes`: what is read of them. Answers count anyway; from
-  // level 3 on, only as far as they exceed this.
+  // `elements` are examined or answered. `bytes`: what is read of them. Answers count only as
+  // far as they exceed this.
   [[nodiscard]] bool examine(uint64_t elements, size_t bytes = 0);
   // Elements are added or removed one by one, other than those that the row counts as arguments.
   [[nodiscard]] bool spend_parts(uint64_t parts);

@@ -19,8 +19,8 @@ struct Now {
   // The highest timestamp so far. New expiry times count from here. So if leaders' clocks disagree,
   // a key can expire late, but never early.
   ElapsedMs elapsed{};
-  Level level{};           // the cluster's
-  bool is_import = false;  // then a deadline in the past is stored (tables/import_mode.h)
+  Level level = kLevelServedMin;  // the cluster's
+  bool is_import = false;         // then a deadline in the past is stored (tables/import_mode.h)
 };
 
 // Returns the expiry time for `until`, or nullopt if it overflows 64 bits.

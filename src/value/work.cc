@@ -144,7 +144,7 @@ bool Work::spend_parts(uint64_t parts) {
   const Outcome outcome = spend_parts(argument_parts(operation))
                               ? row.run(cell, operation, answers, *this)
                               : Outcome::kTooLarge;
-  if (examined_bytes_ > 0 && counts_as_level_three()) {
+  if (examined_bytes_ > 0) {
     bytes_ -= std::min(examined_bytes_, answers.mark().bytes - answered);
   }
   // An exceeded limit fails the whole transaction, never just one step.

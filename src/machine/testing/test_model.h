@@ -80,14 +80,15 @@ class Model {
     due_.clear();
     said_.clear();
     owners_.clear();
-    auto before_step = std::tuple(after_, due_, said_, owners_);
+    has_written_ = false;
+    auto before_step = std::tuple(after_, due_, said_, owners_, has_written_);
     size_t step = 0;
     bool alone = false;
     bool failed = false;
     std::vector<std::string> answers;
     for (const PlannedOperation& part : plan.operations) {
       if (part.parts.step != value::Step::kSame) {
-        before_step = {after_, due_, said_, owners_};
+        before_step = {after_, due_, said_, owners_, has_written_};
         step = answers.size();
         alone = part.parts.step == value::Step::kAlone;
         failed = false;
@@ -101,7 +102,7 @@ class Model {
       }
       if (!alone) return answer;
       failed = true;
-      std::tie(after_, due_, said_, owners_) = before_step;
+      std::tie(after_, due_, said_, owners_, has_written_) = before_step;
       for (size_t i = step; i < answers.size(); ++i) answers[i] = " -";
       answers.back() = " !" + answer;
     }
@@ -115,7 +116,6 @@ class Model {
   std::map<std::string, ModelTable> tables;
   uint64_t revision = 0;
   uint64_t expired = 0;
-  bool empty_stay = true;              // tables without keys
   std::vector<std::string> published;  // in the words of testing.h
 
  private:
@@ -148,10 +148,7 @@ class Model {
 
   // Adopts the new state if it differs. Returns "r" and the revision.
   std::string finish() {
-    bool changed = false;
-    for (const auto& [name, keys] : after_) {
-      for (const auto& [_, value] : keys) changed = changed || value.revision == revision + 1;
-    }
+    bool changed = has_written_;  // also if the key is gone again
     for (const auto& [name, keys] : tables) {
       for (const auto& [key, _] : keys) changed = changed || !after_[name].contains(key);
     }
@@ -160,10 +157,7 @@ class Model {
       const auto before = tables.find(table);
       expired += before != tables.end() && before->second.contains(key) ? 1 : 0;
     }
-    // At level 0 a table stays once it has had a key. A table that was only named is not created.
-    std::erase_if(after_, [&](const auto& item) {
-      return item.second.empty() && !(empty_stay && tables.contains(item.first));
-    });
+    std::erase_if(after_, [](const auto& table) { return table.second.empty(); });
     tables = std::move(after_);
     return "r" + std::to_string(++revision);
   }
@@ -176,10 +170,14 @@ class Model {
   }
   bool is_past(const End& end) const { return end.at <= ElapsedMs(time_.elapsed); }
 
-  static bool allows(value::EndRule rule, const std::optional<End>& old, const End& next) {
+  static bool allows(const value::Operation& parts, const std::optional<End>& old,
+                     const End& next) {
     using value::EndRule;
-    const bool later = old && next.at > old->at && next.wall != old->wall;
-    const bool earlier = old && next.at < old->at && next.wall != old->wall;
+    const EndRule rule = parts.rule;
+    const bool differs = old && next.wall != old->wall;
+    const bool later = differs && (parts.until.is_wall ? next.wall > old->wall : next.at > old->at);
+    const bool earlier =
+        differs && (parts.until.is_wall ? next.wall < old->wall : next.at < old->at);
     return rule == EndRule::kAlways || (rule == EndRule::kIfNone && !old) ||
            (rule == EndRule::kIfSome && old) || (rule == EndRule::kIfLater && later) ||
            (rule == EndRule::kIfEarlier && (earlier || !old)) ||
@@ -218,6 +216,7 @@ class Model {
     const auto hold = [](bool holds) { return std::string(holds ? " -" : "condition failed"); };
     const auto set = [&](std::string bytes, const std::optional<End>& end) {
       keys[part.key] = {std::move(bytes), revision + 1, end};
+      has_written_ = true;
       due_.erase({part.table, part.key});
       owners_.erase({part.table, part.key});
     };
@@ -260,7 +259,7 @@ class Model {
       case Does::kSetEnd: {
         const std::optional<End> end = end_of(parts.until);
         if (!end) return "overflow";
-        if (!exists || !allows(parts.rule, old.end, *end)) return number(0);
+        if (!exists || !allows(parts, old.end, *end)) return number(0);
         set(old.bytes, end);
         if (is_past(*end)) keys.erase(part.key);
         return number(1);
@@ -270,7 +269,7 @@ class Model {
         set(old.bytes, std::nullopt);
         return number(1);
       case Does::kExpire:
-        if (!old.end || old.end->at > ElapsedMs(time_.stamp)) return number(0);
+        if (!old.end || old.end->at >= ElapsedMs(time_.stamp)) return number(0);
         keys.erase(part.key);
         due_.emplace(part.table, part.key);
         return number(1);
@@ -310,6 +309,7 @@ class Model {
   std::set<std::pair<std::string, std::string>> due_;
   std::vector<std::string> said_;
   std::map<std::pair<std::string, std::string>, uint64_t> owners_;  // of keys, if they stay
+  bool has_written_ = false;
   ModelTime time_;
 };
 

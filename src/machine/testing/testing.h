@@ -111,17 +111,16 @@ struct Changed {
 // A machine with its store, which hears its own replies.
 class Node : public ReplySink, public ChangeSink {
  public:
-  explicit Node(uint64_t hash_seed = 1, NodeId id = NodeId(7))
+  explicit Node(Level level) : Node(/*hash_seed=*/1, NodeId(7), level) {}
+  explicit Node(uint64_t hash_seed = 1, NodeId id = NodeId(7), Level level = kLevelOfThis)
       : id_(id),
         store_(std::make_unique<store::Store>(hash_seed)),
-        machine_(std::make_unique<Machine>(*store_, parameters())) {}
+        machine_(std::make_unique<Machine>(*store_, parameters(level))) {}
   Node(std::unique_ptr<store::Store> store, std::unique_ptr<Machine> machine, NodeId id = NodeId(7))
       : id_(id), store_(std::move(store)), machine_(std::move(machine)) {}
 
-  static Parameters parameters() {
-    Parameters parameters;
-    parameters.cluster = {0x1111, 0x2222};
-    return parameters;
+  static Parameters parameters(Level level = kLevelOfThis) {
+    return {.cluster = {0x1111, 0x2222}, .level = level};
   }
 
   // Applies the next record.

@@ -1,4 +1,4 @@
-// The forms that level 3 gives to sets of integers, small sorted sets and stream entries.
+// The compact forms of sets of integers, small sorted sets and stream entries.
 #include <algorithm>
 #include <cstdint>
 #include <optional>
@@ -41,8 +41,6 @@ Words descending_numbers(int count) {
 }
 
 struct Key {
-  explicit Key(Level level = kLevelThree) { work.reset({.level = level}); }
-
   Answer run(const Operation& operation, const Words& words = {}) {
     answered.clear();
     AnswerWriter answers(answered);
@@ -159,22 +157,19 @@ TEST(PackedSets, AreRefusedIfMalformed) {
   }
 }
 
-// Otherwise a script's SPOP would remove another member in the log than it has returned.
-TEST(PackedSets, AnAttemptKeepsItsRanksIfTheLevelRisesBeforeItsCommit) {
+TEST(PackedSets, AreNotMadeByAnOperationThatForbidsIt) {
   for (const OperationKind kind : {kSetAdd, fill_operation(Kind::kSet)}) {
-    Key attempt(kLevelTwo);
-    attempt.run({.kind = kind}, descending_numbers(40));
-    EXPECT_FALSE(attempt.has_packed_set());
-    const Operation* const sent = attempt.work.sent_instead();
-    Key log;
-    log.run(sent != nullptr ? *sent : Operation{.kind = kind}, descending_numbers(40));
-    EXPECT_EQ(log.cell.value(), attempt.cell.value());
+    for (const int64_t second : {int64_t{0}, kSetStaysUnpacked}) {
+      Key key;
+      key.run({.kind = kind, .second = second}, descending_numbers(40));
+      EXPECT_EQ(key.has_packed_set(), second != kSetStaysUnpacked);
+    }
   }
 }
 
-TEST(InlineSortedSets, GrowFurtherAtLevelThree) {
-  const auto members_inline = [](Level level, size_t member_bytes) {
-    Key key(level);
+TEST(InlineSortedSets, GrowUpToTheirOwnLimits) {
+  const auto members_inline = [](size_t member_bytes) {
+    Key key;
     std::set<std::string> model;
     for (int number = 100; !key.cell.is_tree(); ++number) {
       const std::string member = std::to_string(number) + std::string(member_bytes - 3, '.');
@@ -187,11 +182,10 @@ TEST(InlineSortedSets, GrowFurtherAtLevelThree) {
     expect_members(key.view(), model);
     return model.size() - 1;
   };
-  EXPECT_EQ(members_inline(kLevelTwo, 11), 1'022 / 20);
-  EXPECT_EQ(members_inline(kLevelThree, 11), 128);
-  EXPECT_EQ(members_inline(kLevelThree, 90), 4'094 / 100);
-  EXPECT_EQ(members_inline(kLevelThree, 4'084), 1);
-  EXPECT_EQ(members_inline(kLevelThree, 4'085), 0);
+  EXPECT_EQ(members_inline(11), 128);
+  EXPECT_EQ(members_inline(90), 4'094 / 100);
+  EXPECT_EQ(members_inline(4'084), 1);
+  EXPECT_EQ(members_inline(4'085), 0);
 }
 
 TEST(PackedEntries, HaveTheDocumentedBytes) {
@@ -202,7 +196,7 @@ TEST(PackedEntries, HaveTheDocumentedBytes) {
 }
 
 // Adds random entries with up to three of `names`, and returns how many are packed.
-size_t packed_of_300(Level level, const Words& names) {
+size_t packed_of_300(const Words& names) {
   const Words values = {"",
                         "0",
                         "63",
@@ -213,7 +207,7 @@ size_t packed_of_300(Level level, const Words& names) {
                         "9223372036854775808",
                         std::string(200, '\0')};
   Random random(1);
-  Key key(level);
+  Key key;
   Words added;
   while (added.size() < 300) {
     Words words;
@@ -241,10 +235,9 @@ size_t packed_of_300(Level level, const Words& names) {
 }
 
 TEST(PackedEntries, AreReadAsTheyWereAdded) {
-  EXPECT_EQ(packed_of_300(kLevelTwo, {"", "a"}), 0);
-  EXPECT_EQ(packed_of_300(kLevelThree, {"", "a"}), 297);
-  EXPECT_EQ(packed_of_300(kLevelThree, descending_numbers(50'000)), kNameListsMax);
-  EXPECT_LT(packed_of_300(kLevelThree, {std::string(128, '\0'), std::string(300, 'n')}), 200);
+  EXPECT_EQ(packed_of_300({"", "a"}), 297);
+  EXPECT_EQ(packed_of_300(descending_numbers(50'000)), kNameListsMax);
+  EXPECT_LT(packed_of_300({std::string(128, '\0'), std::string(300, 'n')}), 200);
 }
 
 }  // namespace compact_forms_test

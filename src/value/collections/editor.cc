@@ -176,13 +176,7 @@ std::optional<HashField> Editor::find_field(std::string_view name) {
 }
 
 void Editor::allow_packing(const Operation& operation) {
-  if (work_.now().level >= kLevelThree) {
-    may_pack_ = operation.second != kSetStaysUnpacked;
-  } else if (work_.on_attempt()) {
-    Operation marked = operation;
-    marked.second = kSetStaysUnpacked;
-    work_.send_instead(marked);
-  }
+  may_pack_ = operation.second != kSetStaysUnpacked;
 }
 
 [[gnu::noinline]] std::optional<Editor::Put> Editor::put_packed(std::string_view member) {
@@ -232,9 +226,8 @@ Editor::Put Editor::put_inline(Kind kind, const Element& element) {
       !(kind == Kind::kHash && has_ttl_at(bytes, range.begin))) {
     return Put::kUnchanged;
   }
-  const bool fits = kind == Kind::kSortedSet && work_.now().level >= kLevelThree
-                        ? !is_new || has_room_for_scored(bytes, element)
-                        : stays_inline(kind, bytes, range, element);
+  const bool fits = kind == Kind::kSortedSet ? !is_new || has_room_for_scored(bytes, element)
+                                             : stays_inline(kind, bytes, range, element);
   if (!fits) {
     draft();
     return put_in_tree(element);

@@ -71,9 +71,7 @@ class Editor {
 
   // ---- sets ----
 
-  // Lets put() pack a set of integers, if the level and `operation` allow it. A packed set has
-  // other ranks, so an attempt below level 3 marks the operation, in case the level rises before
-  // the commit.
+  // Lets put() pack a set of integers, unless `operation` has kSetStaysUnpacked.
   void allow_packing(const Operation& operation);
 
   // ---- hashes ----

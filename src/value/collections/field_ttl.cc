@@ -81,7 +81,7 @@ class TtlChange {
     if (!field) return kFieldIsAbsent;
     if (has(operation_, kKeepsFieldTtls)) return kFieldIsUnchanged;
     if (!end_) return field->end ? kFieldIsChanged : kFieldHasNoTtl;
-    if (!key::allows(operation_, field->end, *end_, kLevelThree)) return kFieldIsUnchanged;
+    if (!key::allows(operation_, field->end, *end_)) return kFieldIsUnchanged;
     return is_past_ ? kFieldIsErased : kFieldIsChanged;
   }
 

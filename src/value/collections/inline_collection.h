@@ -26,7 +26,7 @@ namespace ram::value {
 
 // A larger collection is a tree. Part of the format: it decides the entry's type.
 inline constexpr size_t kInlineCollectionBytesMax = 1'024;
-// From level 3 on, a sorted set stays inline up to these: a tree would store its members twice.
+// A sorted set stays inline up to these: a tree would store its members twice.
 inline constexpr size_t kInlineSortedSetBytesMax = 4'096;
 inline constexpr size_t kInlineSortedSetMembersMax = 128;
 inline constexpr size_t kInlineHeadBytes = 2;

@@ -92,7 +92,7 @@ Outcome push_hand(Editor& list, const Operation& operation, AnswerWriter& answer
 // These two decide by the hand before they look at their key, which may be of another kind.
 
 Outcome pop_unless_done(Cell& cell, const Operation& operation, AnswerWriter& answers, Work& work) {
-  if (fails_pop_guard(cell, operation, work)) return Outcome::kConditionFailed;
+  if (fails_pop_guard(cell, operation)) return Outcome::kConditionFailed;
   if (!has(operation, kListPopOfMany) || work.hand().is_empty()) {
     return edit<Kind::kList, pop>(cell, operation, answers, work);
   }

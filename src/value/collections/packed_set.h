@@ -1,4 +1,4 @@
-// An inline set whose members are all integers in canonical form (decimal.h). From level 3 on.
+// An inline set whose members are all integers in canonical form (decimal.h).
 //
 //   packed = head:u16 number*
 //

@@ -11,7 +11,8 @@ namespace ram::value {
 
 // Arguments: members. Answer: the number of new members.
 inline constexpr OperationKind kSetAdd{48};
-// As `second` of kSetAdd, or of the operation that fills a set. See Editor::allow_packing().
+// As `second` of kSetAdd, or of the operation that fills a set. It does not pack the set. Nodes at
+// level 2 sent it, so a stored log of level 3 can have it.
 inline constexpr int64_t kSetStaysUnpacked = 1;
 // Arguments: members. Answer: the number of members that existed.
 inline constexpr OperationKind kSetErase{49};

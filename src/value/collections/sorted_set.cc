@@ -123,7 +123,7 @@ Outcome pop_members(Editor& set, const Operation& operation, AnswerWriter& answe
 
 // The keys after the first one with a member may hold any kind.
 Outcome pop(Cell& cell, const Operation& operation, AnswerWriter& answers, Work& work) {
-  if (fails_pop_guard(cell, operation, work)) return Outcome::kConditionFailed;
+  if (fails_pop_guard(cell, operation)) return Outcome::kConditionFailed;
   if (has(operation, kScorePopsFirstKey) && !work.hand().is_empty()) {
     answers.nothing();
     return Outcome::kApplied;

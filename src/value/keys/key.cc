@@ -29,10 +29,9 @@ bool is_as_seen(const Cell& cell, const Operation& operation) {
 
 }  // namespace
 
-bool allows(const Operation& operation, const std::optional<End>& old, const End& next,
-            Level level) {
+bool allows(const Operation& operation, const std::optional<End>& old, const End& next) {
   // The offset between wall time and cluster time changes, so a wall time is compared with one.
-  const bool by_wall = operation.until.is_wall && level >= kLevelThree;
+  const bool by_wall = operation.until.is_wall;
   const auto is_before = [by_wall](const End& one, const End& other) {
     // Two requests for the same wall time give the same expiry, even if the clocks have drifted
     // apart.
@@ -77,7 +76,7 @@ Outcome own(Cell& cell, const Operation& operation, AnswerWriter& answers, Work&
 Outcome set_end(Cell& cell, const Operation& operation, AnswerWriter& answers, Work& work) {
   const std::optional<End> end = end_of(operation.until, work.now());
   if (!end) return Outcome::kOverflow;
-  if (!cell.exists() || !allows(operation, cell.end(), *end, work.now().level)) {
+  if (!cell.exists() || !allows(operation, cell.end(), *end)) {
     return answer(answers, 0);
   }
   if (erases_key(operation.until, *end, work.now())) {
@@ -97,11 +96,8 @@ Outcome drop_end(Cell& cell, const Operation&, AnswerWriter& answers, Work& work
 }
 
 Outcome expire(Cell& cell, const Operation&, AnswerWriter& answers, Work& work) {
-  if (!cell.end() || cell.end()->at > work.now().stamp) return answer(answers, 0);
-  // Stamps are rounded down, so a TTL lasts through the millisecond of its deadline. At level 1
-  // only the leader proposes this operation, and waits for that itself.
-  if (work.now().level >= kLevelTwo && cell.end()->at == work.now().stamp)
-    return answer(answers, 0);
+  // Stamps are rounded down, so a TTL lasts through the millisecond of its deadline.
+  if (!cell.end() || cell.end()->at >= work.now().stamp) return answer(answers, 0);
   cell.erase(Gone::kExpired);
   return answer(answers, 1);
 }

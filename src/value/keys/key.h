@@ -18,8 +18,7 @@ Outcome own(Cell& cell, const Operation& operation, AnswerWriter& answers, Work&
 // ---- expiry ----
 
 // Whether the rule of `operation` lets `next` replace the deadline `old`.
-bool allows(const Operation& operation, const std::optional<End>& old, const End& next,
-            Level level);
+bool allows(const Operation& operation, const std::optional<End>& old, const End& next);
 // An expiry time in the past erases the key.
 Outcome set_end(Cell& cell, const Operation& operation, AnswerWriter& answers, Work& work);
 Outcome drop_end(Cell& cell, const Operation& operation, AnswerWriter& answers, Work& work);

@@ -125,35 +125,31 @@ TEST(Ends, TheSameWallTimeIsNeitherLaterNorEarlier) {
   EXPECT_EQ(place.run(key::set_end, until_wall(50'101, EndRule::kIfLater)), "#1");
 }
 
-TEST(Ends, AWallTimeIsComparedWithTheWallTimeFromLevelThreeOn) {
-  const auto answers = [](Level level, auto make, int64_t ms) {
+TEST(Ends, AWallTimeIsComparedWithTheWallTime) {
+  const auto answers = [](auto make, int64_t ms) {
     std::string text;
     for (const EndRule rule : {EndRule::kIfLater, EndRule::kIfEarlier, EndRule::kIfSomeEarlier}) {
       // Cluster time has paused for 500 ms since the TTL was set.
-      Place place({.stamp = ElapsedMs{1000},
-                   .wall = WallMs{50'500},
-                   .elapsed = ElapsedMs{1000},
-                   .level = level});
+      Place place({.stamp = ElapsedMs{1000}, .wall = WallMs{50'500}, .elapsed = ElapsedMs{1000}});
       place.cell = Cell("v", Revision(1), end(10'000, 59'000));
       text += place.run(key::set_end, make(ms, rule)).substr(1);
     }
     return text;
   };
-  EXPECT_EQ(answers(kLevelThree, until_wall, 59'001), "100");
-  EXPECT_EQ(answers(kLevelThree, until_wall, 59'000), "000");
-  EXPECT_EQ(answers(kLevelThree, until_wall, 58'999), "011");
-  EXPECT_EQ(answers(kLevelTwo, until_wall, 59'001), "011");
+  EXPECT_EQ(answers(until_wall, 59'001), "100");
+  EXPECT_EQ(answers(until_wall, 59'000), "000");
+  EXPECT_EQ(answers(until_wall, 58'999), "011");
   // A duration is compared with the time that is left.
-  EXPECT_EQ(answers(kLevelThree, until, 8'999), "011");
-  EXPECT_EQ(answers(kLevelThree, until, 9'001), "100");
+  EXPECT_EQ(answers(until, 8'999), "011");
+  EXPECT_EQ(answers(until, 9'001), "100");
 }
 
 TEST(Ends, OnlyWhatIsDueByTheRecordsOwnStampExpires) {
   Place place({.stamp = ElapsedMs{1000}, .wall = WallMs{}, .elapsed = ElapsedMs{2000}});
-  place.cell = Cell("v", Revision(1), end(1001, 0));
+  place.cell = Cell("v", Revision(1), end(1000, 0));
   EXPECT_EQ(place.run(key::expire), "#0");
   EXPECT_EQ(place.run(key::time_left), "#1");  // it is there
-  place.cell = Cell("v", Revision(1), end(1000, 0));
+  place.cell = Cell("v", Revision(1), end(999, 0));
   EXPECT_EQ(place.run(key::expire), "#1");
   EXPECT_FALSE(place.cell.exists());
   EXPECT_EQ(place.cell.why_gone(), Gone::kExpired);

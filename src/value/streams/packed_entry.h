@@ -1,4 +1,4 @@
-// A stream entry that shares its field names with other entries. From level 3 on.
+// A stream entry that shares its field names with other entries.
 //
 //   name lists = (names:bytes)*, where names = (name:bytes)*
 //   packed     = 0x80+list:u8 0:u8 value*

@@ -45,7 +45,7 @@ Outcome add(Editor& editor, const Operation& operation, AnswerWriter& answers) {
   if (id <= last) return Outcome::kOutOfRange;
   if (!work.spend_parts(parts_of_element(Kind::kStream))) return Outcome::kTooLarge;
 
-  const bool packs = work.now().level >= kLevelThree && Views::is_tree(stream.rows());
+  const bool packs = Views::is_tree(stream.rows());
   const PackedEntry packed =
       packs ? pack_entry(operation.value, stream.name_lists()) : PackedEntry();
   if (!stream.exists()) put_header(editor, {});
@@ -80,7 +80,7 @@ bool is_small_remainder(const StreamView& stream, RowRange remainder) {
 }
 
 // On an attempt, logs a trim by its result. In the log, a trim in batches could remove other
-// entries: the level may have risen, and the attempt's entries may be packed differently.
+// entries: the attempt's entries may be packed differently.
 void send_exact_trim(Work& work, Operation trim, uint64_t length) {
   trim.flags &= ~kStreamTrimInBatches;
   trim.value = work.new_text().assign(ArgumentWriter().add(id_bytes({})).in({}).value);
@@ -97,7 +97,7 @@ Outcome trim(Editor& editor, const Operation& operation, AnswerWriter& answers) 
     count = std::min(count, static_cast<uint64_t>(operation.second));
     const uint64_t remainder = count < all.count ? count % kStreamTrimBatch : 0;
     Work& work = editor.work();
-    if (work.now().level < kLevelFour ||
+    if (!trims_large_partial_batches(work.now().level) ||
         is_small_remainder(stream, {all.first + count - remainder, remainder})) {
       count -= remainder;
     }
@@ -134,8 +134,7 @@ Outcome set_last_id(Editor& editor, const Operation& operation, AnswerWriter& an
   ArgumentReader in(operation);
   StreamHeader header = stream.header();
   header.last = id_in(in.next());
-  if (operation.second == kStreamNotBelowDeleted && editor.work().now().level >= kLevelThree &&
-      header.last < header.max_deleted) {
+  if (operation.second == kStreamNotBelowDeleted && header.last < header.max_deleted) {
     return Outcome::kExists;
   }
   if (stream.last_id(header) > header.last) return Outcome::kOutOfRange;
@@ -148,10 +147,6 @@ Outcome set_last_id(Editor& editor, const Operation& operation, AnswerWriter& an
   }
   put_header(editor, header);
   editor.touch();
-  // What an attempt has accepted must not fail in the log, even if the level rises in between.
-  Operation unchecked = operation;
-  unchecked.second = 0;
-  editor.work().send_instead(unchecked);
   answers.nothing();
   return Outcome::kApplied;
 }

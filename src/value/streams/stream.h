@@ -31,9 +31,9 @@ inline constexpr uint32_t kStreamIfExists = kFirstOwnFlag << 2U;      // else it
 // Answer: their number.
 inline constexpr OperationKind kStreamTrim{129};
 // It removes at most `second` entries. Unless those are all, it rounds their number down to a
-// multiple of kStreamTrimBatch. From level 4 on, it rounds only if the entries that this spares
-// have less than kStreamTrimBatchBytes. Each counts as its stored fields and the overhead, which is
-// about what an entry adds to a node of a Redis stream.
+// multiple of kStreamTrimBatch. If trims_large_partial_batches(), it rounds only if the entries
+// that this spares have less than kStreamTrimBatchBytes. Each counts as its stored fields and the
+// overhead, which is about what an entry adds to a node of a Redis stream.
 inline constexpr uint32_t kStreamTrimInBatches = kFirstOwnFlag;
 inline constexpr uint64_t kStreamTrimBatch = 100;
 inline constexpr uint64_t kStreamTrimBatchBytes = 4'096;
@@ -47,8 +47,7 @@ inline constexpr OperationKind kStreamErase{130};
 // entries ever added (negative: unchanged). Fails with kNoKey; with kOutOfRange if an entry has a
 // higher id; and with kConditionFailed if there are more than `delta` entries.
 inline constexpr OperationKind kStreamSetLastId{131};
-// With this in `second`, it first fails with kExists if a deleted entry had a higher id. It is no
-// flag, so that it can be sent at level 2, which ignores it.
+// With this in `second`, it first fails with kExists if a deleted entry had a higher id.
 inline constexpr int64_t kStreamNotBelowDeleted = 1;
 
 // ---- groups ----
@@ -81,7 +80,7 @@ inline constexpr OperationKind kStreamEraseConsumer{137};
 
 // Arguments: group, consumer, id. Delivers at most `delta` new entries, and stops at `second`
 // bytes. Answer: nothing if there are none; else a list of the key, and each entry's id and fields.
-// From level 3 on, it and the claims create the consumer, and reset its idle time, in either case.
+// It and the claims create the consumer, and reset its idle time, in either case.
 inline constexpr OperationKind kStreamDeliver{138};
 inline constexpr uint32_t kStreamNoAck = kFirstOwnFlag;
 // Delivers the consumer's pending entries above the id instead, and always answers a list. The

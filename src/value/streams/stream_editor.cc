@@ -25,7 +25,7 @@ uint64_t GroupEditor::put_consumer(std::string_view name,
     work().name_event("t xgroup-createconsumer");
   }
   StreamConsumer consumer{.name = name, .number = number, .seen = now(), .active = now()};
-  if (!is_active && sees_every_attempt()) consumer.active = known ? known->active : std::nullopt;
+  if (!is_active) consumer.active = known ? known->active : std::nullopt;
   editor_.put({.key = stream_rows::consumer_key(group_.number, name),
                .value = stream_rows::encode(consumer)});
   // On an attempt, the operation must reach the log even if the time has not moved.

@@ -43,8 +43,6 @@ class GroupEditor {
   StreamGroup& group() { return group_; }
   StreamTime now() { return {work().now().elapsed, work().now().wall}; }
 
-  // Whether a read or claim that finds nothing counts as a sign of life of its consumer.
-  bool sees_every_attempt() { return work().now().level >= kLevelThree; }
   // Creates the consumer if it is new, resets its idle time, and returns its number.
   // `is_active`: entries become pending for it.
   uint64_t see_consumer(std::string_view name, bool is_active = false) {

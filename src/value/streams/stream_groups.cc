@@ -160,11 +160,10 @@ std::vector<StreamPending> next_entries(GroupEditor& editor, uint64_t most, Deli
   const RowRange range = stream.entries_after(group.last_delivered).at_most(most);
   if (range.count == 0) return {};
   const StreamSummary summary = stream.summary();
-  const Level level = editor.work().now().level;
   std::vector<StreamPending> delivered;
   stream.for_each(range, [&](const Element& row) {
     const StreamEntry entry = stream.entry_in(row, delivery.buffer);
-    group.entries_read = summary.entries_read_after(group, entry.id, level);
+    group.entries_read = summary.entries_read_after(group, entry.id);
     group.last_delivered = entry.id;
     delivery.add(entry.id, entry.fields);
     delivered.push_back({.id = entry.id});
@@ -206,7 +205,7 @@ Outcome deliver(GroupEditor& editor, const Operation& operation, ArgumentReader&
   } else {
     delivered = next_entries(editor, most, delivery);
     if (delivered.empty()) {
-      if (editor.sees_every_attempt()) editor.see_consumer(name);
+      editor.see_consumer(name);
       editor.save();
       answers.nothing();
       return Outcome::kApplied;
@@ -315,7 +314,7 @@ class Claim {
   }
 
   void finish() {
-    if (!consumer_ && editor_.sees_every_attempt()) editor_.see_consumer(name_);
+    if (!consumer_) editor_.see_consumer(name_);
     editor_.save(handled_);
     Work& work = editor_.work();
     if (!work.on_attempt()) return;

@@ -78,7 +78,7 @@ struct StreamConsumer {
   std::string_view name;
   uint64_t number = 0;
   StreamTime seen = {};  // its last attempt to read or claim
-  // When an entry last became pending for it. Below level 3 it always equals `seen`.
+  // When an entry last became pending for it. Level 2 stored `seen` here.
   std::optional<StreamTime> active = std::nullopt;
 };
 

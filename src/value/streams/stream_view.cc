@@ -34,11 +34,9 @@ std::optional<uint64_t> StreamSummary::added_up_to(StreamId id) const {
   return entries_added - length + (id == first ? 1 : 0);
 }
 
-std::optional<uint64_t> StreamSummary::entries_read_after(const StreamGroup& group, StreamId id,
-                                                          Level level) const {
-  const bool is_next =
-      level >= kLevelThree ? is_complete_after(group.last_delivered) : !has_gaps_from(id);
-  if (group.entries_read && is_next) return *group.entries_read + 1;
+std::optional<uint64_t> StreamSummary::entries_read_after(const StreamGroup& group,
+                                                          StreamId id) const {
+  if (group.entries_read && is_complete_after(group.last_delivered)) return *group.entries_read + 1;
   return added_up_to(id);
 }
 

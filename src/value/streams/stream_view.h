@@ -11,7 +11,6 @@
 #include <string_view>
 #include <utility>
 
-#include "base/level.h"
 #include "ram/view.h"
 #include "value/streams/stream_rows.h"
 
@@ -36,10 +35,8 @@ struct StreamSummary {
 
   // These follow Redis 8, where a count is unknown if XDEL may have left a gap in its range.
   //
-  // The group's entries_read, once the entry `id` has been delivered to it. Level 2 misses
-  // the entries that were removed ahead of the group, as Redis 7.0 does.
-  std::optional<uint64_t> entries_read_after(const StreamGroup& group, StreamId id,
-                                             Level level) const;
+  // The group's entries_read, once the entry `id` has been delivered to it.
+  std::optional<uint64_t> entries_read_after(const StreamGroup& group, StreamId id) const;
   // The number of entries that the group has yet to read.
   std::optional<int64_t> lag(const StreamGroup& group) const;
   // The number of entries ever added whose id is at most `id`.

@@ -294,7 +294,6 @@ bool raise_sparse(std::string_view value, const Operation& operation, Work& work
 }
 
 void spend_on_change(const Cell& before, std::string_view after, Work& work) {
-  if (!work.counts_as_level_three()) return work.spend(after.size());
   // This stands for the time that it takes to decode and encode the runs.
   if (!is_dense(after)) return work.spend(after.size() / 3);
   // The text of an earlier change is recycled, so only the first copy takes memory.

@@ -1,4 +1,4 @@
-// Paged strings. At level 2, a string above kContiguousBytesMax that is edited in part becomes a
+// Paged strings. A string above kContiguousBytesMax that is edited in part becomes a
 // positional tree of pages, until the next put. An edit then copies and hashes only its pages.
 //
 // All pages but the last have kPageBytes. A paged string never shrinks, so no page ever moves.

@@ -73,7 +73,7 @@ Outcome append(Cell& cell, const Operation& operation, AnswerWriter& answers, Wo
   const uint64_t before = string_size(cell);
   const uint64_t bytes = before + operation.value.size();
   if (bytes > kValueBytesMax) return Outcome::kOverflow;
-  if (bytes > kContiguousBytesMax && (cell.is_tree() || work.now().level >= kLevelTwo)) {
+  if (bytes > kContiguousBytesMax) {
     StringEditor(cell, work).overwrite(before, operation.value);
   } else {
     cell.append(operation.value, work);

@@ -1,4 +1,4 @@
-// The system tables of function libraries (FUNCTION LOAD). They have rows from cluster level 2 on.
+// The system tables of function libraries (FUNCTION LOAD).
 //
 // Immutable.
 #pragma once
