@@ -92,7 +92,6 @@ class Describe {
   void operator()(const ClusterTime& m) {
     out_ << "cluster time " << static_cast<int64_t>(m.time) << ", term " << m.term.value;
   }
-  void operator()(const OwnOrder& m) { out_ << "own order, term " << m.term.value; }
   void operator()(const StableOnceTold& m) {
     out_ << "stable, once told " << m.stable.value << ", term " << m.term.value;
   }
@@ -204,20 +203,6 @@ std::string describe_frame(const SharedBytes& bytes) {
   return text.str();
 }
 
-Level level_of_frame(const SharedBytes& bytes) {
-  constexpr size_t kKindAt = 33;
-  constexpr uint8_t kLastOfLevelZero = 26;
-  constexpr uint8_t kLastOfLevelOne = 32;
-  constexpr uint8_t kLastOfLevelTwo = 39;
-  const std::string_view frame = bytes.view();
-  if (frame.size() <= kKindAt) return kLevelZero;
-  if (static_cast<uint8_t>(frame[0]) >= 0x80) return kLevelThree;  // it names incarnations
-  const auto kind = static_cast<uint8_t>(frame[kKindAt]);
-  if (kind <= kLastOfLevelZero) return kLevelZero;
-  if (kind > kLastOfLevelTwo) return kLevelThree;
-  return kind <= kLastOfLevelOne ? kLevelOne : kLevelTwo;
-}
-
 size_t frame_kind(const SharedBytes& bytes) {
   // Later kinds count as records, so that kept seeds replay the same frames.
   constexpr size_t kPeerKinds = 36;
@@ -227,8 +212,8 @@ size_t frame_kind(const SharedBytes& bytes) {
   if (const auto* raft = std::get_if<RaftMessage>(&frame->message)) {
     return kPeerKinds + raft->message.index();
   }
-  const size_t kind = frame->message.index();
-  return kind < kPeerKinds ? kind : PeerMessage(RecordForward()).index();
+  const size_t kind = std::visit([](const auto& message) { return message.kKind; }, frame->message);
+  return (kind <= kPeerKinds ? kind : RecordForward::kKind) - 1;
 }
 
 }  // namespace ram::sim

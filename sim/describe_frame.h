@@ -4,14 +4,10 @@
 #include <string>
 
 #include "base/bytes.h"
-#include "base/level.h"
 
 namespace ram::sim {
 
 std::string describe_frame(const SharedBytes& frame);
-
-// Versions with a lower level do not know this kind of message, and drop it.
-Level level_of_frame(const SharedBytes& frame);
 
 // What sort of message is in it: a number below kFrameKinds.
 inline constexpr size_t kFrameKinds = 42;

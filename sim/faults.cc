@@ -4,7 +4,6 @@
 #include <set>
 
 #include "node/peer/member_description.h"
-#include "sim/receivers.h"
 
 namespace ram::sim {
 
@@ -408,9 +407,6 @@ void Faults::crash_some() {
 
 bool Faults::crash_source(Place& place) {
   if (stopped_ || held_ || !may_crash(place, /*strict=*/false)) return false;
-  for (const auto& other : places_) {
-    if (other.get() != &place && needs_leader_to_send(*other, places_)) return false;
-  }
   ++counters_.crashes;
   if (&place == leader()) ++counters_.leader_crashes;
   crash(place);

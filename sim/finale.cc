@@ -88,7 +88,7 @@ std::string Finale::amiss() {
       members.insert(server.id);
     }
     if (members != living) return place->name() + " has other members";
-    if (place->has_disk() && core.level() >= kLevelThree &&
+    if (place->has_disk() &&
         (place->disk_status().state != node::DiskStatus::State::kOk ||
          !node::has_disk(replica.committed().find(place->member())->description))) {
       return place->name() + " does not use its disk";
@@ -419,7 +419,7 @@ void Finale::last_demotions() {
 void Finale::last_outage() {
   if (world_.failed() || swarm_.disks.empty()) return;
   if (!places_[0]->disk_status().is_durable) {
-    if (!is_mixed() && places_[0]->core().level() >= kLevelThree) {
+    if (!is_mixed()) {
       world_.fail("all nodes have a disk, and the cluster is not durable" + describe_nodes());
     }
     return;
@@ -506,8 +506,6 @@ void Finale::last_owner() {
 // What has ended is gone everywhere, though nobody does anything.
 void Finale::last_ends() {
   advance(milliseconds(kEndsAfterMaxMs) + seconds(1));
-  // Of a cluster that was founded by an older version: what its owners left lasts longer.
-  if (!swarm_.levels.empty()) advance(seconds(6));
   for (const auto& place : places_) {
     if (world_.failed()) return;
     if (const size_t left = place->slot().current().ending(); left != 0) {

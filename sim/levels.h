@@ -1,8 +1,10 @@
-// Simulates nodes of older releases among the others, and operators that upgrade them.
+// Simulates a rolling upgrade to this build's format level, and the operator who performs it.
 //
-// A Place with a lower format level stands for such a node. It does not receive the messages that
-// its version would drop (stage.cc), and anything that would stop that version fails the run. A
-// node that is refused as too old is upgraded after a while. Other nodes are upgraded now and then.
+// A Place with a lower level in Swarm::levels stands for a node of the previous release. The run
+// fails if that node applies an entry of a higher level. A node that is refused as too old is
+// upgraded after a while. Other nodes are upgraded now and then.
+//
+// All peers speak level 5, so draw_swarm() has no lower level to draw until there is a level 6.
 #pragma once
 
 #include <cstdint>

@@ -222,8 +222,7 @@ void Loss::confirm_deaths(const std::vector<Place*>& survivors, bool targeted) {
     ++counters_.to_joiners;
     if (targeted) ++counters_.to_joiners_targeted;
   }
-  // An older version that has the best log must be asked directly.
-  const bool one_is_enough = swarm_.levels.empty() && joiners_.one_in(2);
+  const bool one_is_enough = joiners_.one_in(2);
   only_at_ = one_is_enough ? left[joiners_.below(left.size())] : nullptr;
   if (only_at_ != nullptr) world_.line("the operator will confirm only at ", only_at_->name());
 }
@@ -250,16 +249,13 @@ std::vector<Place*> Loss::draw_survivors(const std::vector<Place*>& chosen) {
   return any && can_find_each_other(survivors) ? survivors : std::vector<Place*>();
 }
 
-// Two survivors find each other if one has the other's address, or through a third. Older versions
-// pass no addresses on.
+// Two survivors find each other if one has the other's address, or through a third.
 bool Loss::can_find_each_other(const std::vector<Place*>& survivors) const {
   std::vector<const Place*> found = {survivors.front()};
   for (size_t i = 0; i < found.size(); ++i) {
     for (const Place* other : survivors) {
-      if (other == found[i]) continue;
-      if (!knows_address_of(*found[i], *other) && !knows_address_of(*other, *found[i])) {
-        if (!swarm_.levels.empty()) return false;
-      } else if (std::find(found.begin(), found.end(), other) == found.end()) {
+      if (std::ranges::find(found, other) != found.end()) continue;
+      if (knows_address_of(*found[i], *other) || knows_address_of(*other, *found[i])) {
         found.push_back(other);
       }
     }

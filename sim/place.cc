@@ -116,10 +116,9 @@ void Place::live() {
                             .hash_seed = random_.next(),
                             .owners = process_->owners,
                             .limits = swarm_.limits[setup_.number],
-                            .legacy_recovery = level_ < kLevelTwo,
                             .lease_times = swarm_.lease_times};
   exit_status_ = {};
-  has_disk_ = uses_disk_ && level_ >= kLevelThree;
+  has_disk_ = uses_disk_;
   if (has_disk_) options.disk = &disk_.open();
   options.count_downtime = swarm_.count_downtime;
   options.shard = setup_.shard;
@@ -129,12 +128,11 @@ void Place::live() {
   if (process_->has_watchdog) options.token_hash = plain_hash(token());
   if (!setup_.name_of_all.empty()) options.names = {setup_.name_of_all};
   options.rename = disk_.was_renamed();
-  // A cluster that 0.1 has bootstrapped has an owner timeout that no flag has set.
-  options.given.owner_timeout = std::ranges::count(swarm_.levels, kLevelZero) == 0;
+  options.given.owner_timeout = true;
   options.keep_voters = swarm_.keep_voters;
-  options.no_read_lease = level_ == kLevelOfThis && swarm_.no_read_lease.contains(number());
-  options.avoid_leading = level_ == kLevelOfThis && swarm_.avoid_leading.contains(number());
-  if (!swarm_.rooms.empty() && level_ >= kLevelFive) {
+  options.no_read_lease = swarm_.no_read_lease.contains(number());
+  options.avoid_leading = swarm_.avoid_leading.contains(number());
+  if (!swarm_.rooms.empty()) {
     options.share_memory = [shares = swarm_.rooms[number()]](size_t) { return shares; };
   }
   if (configure_) configure_(options);
@@ -209,8 +207,7 @@ std::string Place::token() const {
 
 // The notices travel as frames, so they too are lost, late and repeated.
 void Place::revoke() {
-  if (!process_->has_watchdog || core().level() < kLevelThree) return;
-  if (core().replica() == nullptr) return;
+  if (!process_->has_watchdog || core().replica() == nullptr) return;
   if (injected::bug("noteearly")) {
     world_.after(std::chrono::milliseconds(100), [this, life = life_] {
       if (life == life_ && lives()) process_->revoked = true;

@@ -124,6 +124,8 @@ class Place {
   const node::NodeCore& core() const { return *process_->core; }
   NodeId id() const { return process_->id; }  // the incarnation
   NodeId member() const;
+  // False until the node has bootstrapped a cluster, or loaded a snapshot.
+  bool has_machine() const { return core().node().has_machine(); }
   NodeStatus status() const { return core().status(clock_.now()); }
   node::DiskStatus disk_status() const { return node::disk_status_of(core().node(), clock_.now()); }
   const store::StoreSlot& slot() const { return process_->slot; }

@@ -20,13 +20,4 @@ bool fell_behind(const Place& place, const Places& places) {
   });
 }
 
-bool needs_leader_to_send(const Place& place, const Places& places) {
-  if (!place.lives() || place.level() != kLevelZero) return false;
-  if (place.core().replica() == nullptr || receives(place)) return false;
-  return std::ranges::any_of(places, [&](const auto& other) {
-    return receives(*other) &&
-           place.core().node().stable() < other->core().replica()->log().offset();
-  });
-}
-
 }  // namespace ram::sim

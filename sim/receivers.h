@@ -14,8 +14,4 @@ bool receives(const Place& place);
 // snapshot.
 bool fell_behind(const Place& place, const Places& places);
 
-// Whether a node of release 0.1 has yet to hear that the snapshot which another node waits for is
-// stable. Only a leader can tell it, because it ignores the receiver's message about that.
-bool needs_leader_to_send(const Place& place, const Places& places);
-
 }  // namespace ram::sim

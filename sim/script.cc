@@ -31,8 +31,7 @@ bool is_settled(const Place& place) {
     return false;
   const consensus::Server* const self = core.replica()->committed().find(place.member());
   if (self == nullptr || core.replica()->installing()) return false;
-  if (place.has_disk() && core.level() >= kLevelThree && !node::has_disk(self->description))
-    return false;
+  if (place.has_disk() && !node::has_disk(self->description)) return false;
   return core.status(place.clock().now()).state == NodeState::kOk;
 }
 
@@ -66,7 +65,7 @@ Script::Script(uint64_t seed, const Swarm& swarm)
 bool Script::is_saving_recovery(const Place& place) {
   if (!recovery_asked_ || !place.lives()) return false;
   const ClusterId before = clusters_[place.id()];
-  return before && before != place.core().cluster() && place.core().level() >= kLevelThree &&
+  return before && before != place.core().cluster() &&
          place.disk_status().state == node::DiskStatus::State::kPending;
 }
 

@@ -2,8 +2,6 @@
 
 #include <utility>
 
-#include "sim/describe_frame.h"
-
 namespace ram::sim {
 
 namespace {
@@ -29,7 +27,6 @@ Stage::Stage(World& world, const Swarm& swarm, const Place::Listener& turned,
     : network_(
           world, swarm.ordered, addresses(swarm),
           [this](size_t place, const node::Peer& from, const SharedBytes& frame) {
-            if (level_of_frame(frame) > places_[place]->level()) return;
             places_[place]->deliver([from, frame](node::NodeCore& core, Instant now) {
               core.receive(now, from, frame);
             });

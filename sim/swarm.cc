@@ -217,18 +217,6 @@ Swarm draw_swarm(const World& world, size_t nodes, Duration length) {
   if (world.stream("expiry rounds").one_in(2)) {
     for (node::CoreLimits& limits : swarm.limits) limits.expired_per_round = 4;
   }
-  Random levels = world.stream("levels");
-  if (levels.one_in(3)) {
-    Random releases = world.stream("releases");
-    const bool has_oldest = releases.one_in(2);
-    Level release = world.stream("last release").one_in(2) ? kLevelTwo : kLevelOne;
-    if (world.stream("release with disks").one_in(3)) release = kLevelThree;
-    for (size_t i = 0; i < swarm.places(); ++i) {
-      const Level old = has_oldest && !releases.one_in(4) ? kLevelZero : release;
-      swarm.levels.push_back(levels.one_in(3) ? kLevelOfThis : old);
-    }
-    if (swarm.lease_times) swarm.lease_times->short_lease = swarm.lease_times->lease / 2;
-  }
   // Grants become short after a quiet minute, which is longer than a run.
   if (Random grants = world.stream("short grants"); grants.one_in(3)) {
     lease::Times times = swarm.times();
@@ -242,7 +230,7 @@ Swarm draw_swarm(const World& world, size_t nodes, Duration length) {
   }
   Random votes = world.stream("votes");
   for (size_t i = swarm.founders; i < swarm.places(); ++i) {
-    if (votes.one_in(3) && swarm.founders >= 3 && swarm.levels.empty()) swarm.non_voting.insert(i);
+    if (votes.one_in(3) && swarm.founders >= 3) swarm.non_voting.insert(i);
   }
   if (!votes.one_in(3)) {
     const auto timeouts = static_cast<int>(votes.between(1, 2));
@@ -280,7 +268,7 @@ void draw_disks(const World& world, Swarm& swarm) {
   disk.damage = random.one_in(2);
   disk.moves = random.one_in(4);
   // As with other crashes, the rule for losing a member does not foresee evictions for silence.
-  if (is_mixed || disk.damage || !swarm.levels.empty()) swarm.evict_after = Swarm().evict_after;
+  if (is_mixed || disk.damage) swarm.evict_after = Swarm().evict_after;
 }
 
 void draw_rooms(const World& world, Swarm& swarm) {
@@ -300,8 +288,6 @@ void draw_rooms(const World& world, Swarm& swarm) {
     const size_t data = random.one_in(4) ? random.below(size_t{8} << 20U) : 0;
     swarm.rooms[i] = MemoryShares::divide(data, random.between(150'000, 1'000'000));
   }
-  if (!random.one_in(2)) return;
-  for (Level& level : swarm.levels) level = std::max(level, kLevelFour);
 }
 
 void draw_distance(const World& world, Swarm& swarm) {

@@ -94,7 +94,7 @@ struct Swarm {
   NetworkWeather rough;
 
   // Nodes.
-  // What each place understands at first: a lower level stands for a release. Empty: the highest.
+  // The level that each place supports at first (levels.h). Empty: all have this build's.
   std::vector<Level> levels;
   machine::Parameters parameters;
   // Leases that outlast elections: what must hold for leases of any length then shows. Nothing: as
@@ -107,13 +107,13 @@ struct Swarm {
   size_t memory_bytes_max = size_t{4} << 30;
   WhenFull when_full = WhenFull::kRefuse;
   std::vector<node::CoreLimits> limits;  // by place
-  // By place, for processes of this version. Empty: all have room for their usual bounds.
+  // By place. Empty: all have room for their usual bounds.
   std::vector<MemoryShares> rooms;
   Duration pass_max{};    // how long inputs gather for one pass; 0: each input is a pass
   Duration timer_late{};  // how late timers are, at most
   bool visits = false;    // writes may be sent by a visitor (Place::deliver_writes)
 
-  std::set<size_t> disks;  // the places with a data directory, once they run this version
+  std::set<size_t> disks;  // the places with a data directory
   DiskSwarm disk;
 
   // Load.

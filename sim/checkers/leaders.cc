@@ -10,7 +10,7 @@ namespace {
 
 bool leads_needlessly(const Place& leader, const Places& places) {
   const consensus::Replica* const replica = leader.lives() ? leader.core().replica() : nullptr;
-  if (replica == nullptr || !replica->is_leader() || leader.core().level() < kLevelThree ||
+  if (replica == nullptr || !replica->is_leader() ||
       !leader.core().node().options().avoid_leading) {
     return false;
   }

@@ -47,7 +47,7 @@ class OldData {
     const node::NodeCore& core = place.core();
     return core.replica() != nullptr && !place.disk().was_harmed() && place.slot().has_data() &&
            !core.membership().spent() && core.failure().ok() &&
-           core.node().persistence()->is_logging() &&  // not below level 3
+           core.node().persistence()->is_logging() &&
            core.node().persistence()->synced() >= core.applied() && !place.disk_status().is_saving;
   }
 

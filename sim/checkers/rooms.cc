@@ -82,9 +82,6 @@ std::string Rooms::look(const Place& place) {
   const bool has_compacted = is_same && now.offset > before.offset && replica->log().size() > 0 &&
                              now.offset <= before.last;
   if (wrong.empty() && has_compacted && !replica->installing()) wrong = check_forgotten(place);
-  if (replica->is_leader() && place.core().log_floor() && place.core().level() < kLevelFive) {
-    wrong = " sends a floor below level 5";
-  }
   return wrong.empty() ? wrong : place.name() + wrong;
 }
 
@@ -134,7 +131,7 @@ std::string Rooms::check_store(const Place& place) {
 
 std::string Rooms::look_at_rest() const {
   for (const auto& place : places_) {
-    if (!place->lives() || place->core().level() < kLevelFive) continue;
+    if (!place->lives() || place->core().replica() == nullptr) continue;
     const consensus::EntryLog& log = place->core().replica()->log();
     const node::CoreLimits& limits = place->core().node().options().limits;
     if (log.size() > 1 && (log.size() > rooms::with_slack(limits.short_log_entries) ||

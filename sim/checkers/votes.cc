@@ -59,7 +59,7 @@ bool has_useless_votes(size_t voters, size_t living) {
 std::string Votes::look(const Place& place) {
   const consensus::Replica* replica = place.core().replica();
   if (replica != nullptr && !swarm_.disks.empty() && replica->barrier_committed() &&
-      replica->changing() && place.core().level() >= kLevelThree) {
+      replica->changing()) {
     if (const std::string wrong = check_role_change(place, swarm_.keep_voters); !wrong.empty())
       return place.name() + wrong;
   }

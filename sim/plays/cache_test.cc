@@ -46,11 +46,10 @@ struct Measured {
 };
 
 // Every run has the same requests. Some touches are lost, and the leader fails halfway.
-Measured measure(WhenFull policy, Level level = kLevelOfThis) {
+Measured measure(WhenFull policy) {
   Swarm swarm = Script::swarm();
   swarm.memory_bytes_max = size_t{1} << 20;
   swarm.when_full = policy;
-  swarm.levels.assign(swarm.places(), level);
   Measured measured;
   Script s(1, swarm);
   EXPECT_TRUE(s.found());
@@ -91,12 +90,6 @@ TEST(CacheHitRate, ReadsOnOtherNodesCount) {
   const double lru_least = oldest.hit_percent + 2.5;
   EXPECT_GT(measure(WhenFull::kAllKeysLru).hit_percent, lru_least) << "LRU has too few hits";
   EXPECT_GT(measure(WhenFull::kAllKeysLfu).hit_percent, oldest.hit_percent + 6);
-}
-
-TEST(CacheHitRate, BelowLevelThreeNoTouchesAreSent) {
-  const Measured old = measure(WhenFull::kAllKeysLru, kLevelTwo);
-  EXPECT_EQ(old.messages, 0U);
-  EXPECT_GT(old.hit_percent, 55);
 }
 
 }  // namespace cache_play

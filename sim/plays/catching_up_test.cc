@@ -50,9 +50,10 @@ TEST(CatchingUp, TheLeaderMayResendWhatAFollowerHasCompacted) {
     s.expect(s.pass_until([&] { return write->has_value(); }, 2s), "it does not catch up");
     return true;
   };
-  // From level 3 on, the follower also acknowledges arriving bytes, which ends the resending.
+  // A follower that sees bytes arrive acknowledges them, which would end the resending. A network
+  // with a bandwidth counts no bytes.
   Swarm swarm = with_short_logs(1);
-  swarm.levels.assign(swarm.places(), kLevelTwo);
+  swarm.calm.bytes_per_ms = 1'000'000;
   expect_well(play, swarm);
 }
 

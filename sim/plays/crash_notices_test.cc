@@ -181,15 +181,6 @@ TEST(CrashNotices, ACrashEndsTheNodesReservation) {
   EXPECT_LT(write_time(s, leader) / 1ms, 20);
 }
 
-TEST(CrashNotices, NoDescriptionHasAHashBelowLevelThree) {
-  Swarm swarm = watched();
-  swarm.levels = {kLevelTwo, kLevelOfThis, kLevelOfThis};
-  Script s(1, swarm);
-  ASSERT_TRUE(s.found());
-  s.pass(1s);
-  EXPECT_EQ(hashes_at(s.leader()), 0U);
-}
-
 TEST(CrashNotices, ABrokenConnectionOrAWrongTokenIsNoNotice) {
   const Play play = [](Script& s) {
     if (!s.found() || !settle(s)) return false;

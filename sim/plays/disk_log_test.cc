@@ -196,31 +196,24 @@ TEST(DiskLog, APeersSnapshotIsAcknowledgedOnlyWhenThereIsRoomForIt) {
   expect_well(play, with_short_logs());
 }
 
-TEST(DiskLog, ARaiseSavesTheEntriesThatWereNotAppliedYet) {
-  Swarm swarm = Script::durable();
-  swarm.levels = {kLevelThree, kLevelThree, kLevelTwo};
+TEST(DiskLog, AJoinerSavesTheEntriesThatWereNotAppliedYet) {
   const Play play = [](Script& s) {
-    if (!s.found()) return false;
-    s.expect(s.at(0).disk_status().bytes == 0, "there are files below level 3");
-    s.at(2).crash();
-    s.at(2).upgrade();
-    s.at(2).start();
-    s.pass(5s);
+    if (!s.found(3)) return false;
     Place& leader = s.leader();
-    leader.deliver([](node::NodeCore& core, Instant now) {
-      core.operate(now, node::AdminKind::kRaise, {}, now + 5s, [](const Status&) {});
-    });
-    for (int i = 0; i < 2000 && !leader.disk_status().is_durable; ++i) {
+    Place& joiner = s.at(3);
+    joiner.disk().set_slowdown(20ms);  // entries arrive while it opens its log
+    joiner.start();
+    for (int i = 0; i < 2000 && !joiner.disk().member(); ++i) {
       s.write(leader, "busy", "value");
       s.pass(500us);
     }
     if (!s.settle() || !s.written(leader, "key", "value")) return false;
     s.lose_power();
-    for (size_t i = 0; i < 3; ++i) resumes(s, s.at(i));
+    for (size_t i = 0; i < 4; ++i) resumes(s, s.at(i));
     s.expect_value("key", "value");
     return true;
   };
-  expect_well(play, swarm);
+  expect_well(play, Script::durable(3, 1));
 }
 
 // ---- full disks ----

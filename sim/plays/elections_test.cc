@@ -8,13 +8,24 @@ namespace {
 
 using namespace std::chrono_literals;
 
+// Isolates a follower once it has its own silence mark. The leader then logs nothing more, so the
+// follower can still win an election.
+bool isolate_with_whole_log(Script& s, const Place& follower) {
+  const LogIndex before = s.leader().core().replica()->last();
+  for (const Place* to : s.but(follower)) s.cut_one_way(follower, *to);
+  if (!s.pass_until([&] { return follower.core().replica()->last() > before; })) return false;
+  s.isolate(follower);
+  return true;
+}
+
 // Who has long been silent itself is elected by one that answered the old leader just now.
 bool quiet_winner(Script& s) {
   if (!s.found()) return false;
   Place& old = s.leader();
   Place& voter = s.other(0, {&old});
   Place& quiet = s.other(1, {&old});
-  s.isolate(quiet);
+  if (!isolate_with_whole_log(s, quiet)) return false;
+  s.lose(vote_requests_from(voter));
   s.pass(4s);     // longer than a lease, drift allowed for
   old.stall(3s);  // it does not notice that it is alone
   s.isolate(old);
@@ -24,7 +35,7 @@ bool quiet_winner(Script& s) {
 }
 
 TEST(Elections, AQuietWinnerWaitsForWhomItsVotersAnswered) {
-  expect_well(quiet_winner, without_silence_marks());
+  expect_well(quiet_winner);
 }
 
 // A new leader whose clock is fast, and the old one, which reads on.
@@ -55,7 +66,8 @@ TEST(Elections, AVoterWithAFastClockOverstatesItsSilence) {
     Place& old = s.leader();
     Place& voter = s.other(0, {&old});
     Place& winner = s.other(1, {&old});
-    s.isolate(winner);
+    if (!isolate_with_whole_log(s, winner)) return false;
+    s.lose(vote_requests_from(voter));
     s.pass(4s);
     voter.clock().set_drift_ppm(195'000);
     winner.clock().set_drift_ppm(195'000);
@@ -68,7 +80,7 @@ TEST(Elections, AVoterWithAFastClockOverstatesItsSilence) {
     }
     return Script::leads(winner) && s.written(winner, "key", "value");
   };
-  expect_well(play, without_silence_marks());
+  expect_well(play);
 }
 
 // Who would have voted, and did not, has not entered the term, and reads on under its lease.

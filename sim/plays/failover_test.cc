@@ -29,17 +29,11 @@ Swarm with_round_trip(Duration round_trip, size_t founders = 3, size_t joiners =
 }
 
 // Leases outlast a silence, and a member that lagged soon gets another.
-Swarm with_long_leases(Duration short_lease = 3s) {
+Swarm with_long_leases() {
   Swarm swarm = Script::swarm();
   lease::Times times = swarm.times();
-  times.short_lease = short_lease;
   times.backoff_min = times.backoff_max = 10ms;
   swarm.lease_times = times;
-  return swarm;
-}
-
-Swarm with_an_old_node(Swarm swarm) {
-  swarm.levels = {kLevelTwo, kLevelThree, kLevelThree};
   return swarm;
 }
 
@@ -55,21 +49,6 @@ struct Cast {
   Place& next;
   Place& member;
 };
-
-// The cluster is still at level 2 afterwards.
-bool found_and_upgrade(Script& s) {
-  if (!s.found()) return false;
-  s.at(0).replace();
-  s.pass(10s);
-  return s.leader().core().replica()->committed().voters() == 3;
-}
-
-bool raise_level(Script& s, Place& place) {
-  place.deliver([](node::NodeCore& core, Instant now) {
-    core.operate(now, node::AdminKind::kRaise, {}, now + 5s, [](const Status&) {});
-  });
-  return s.pass_until([&] { return place.core().level() == kLevelThree; });
-}
 
 bool move_leadership(Script& s, Place& to) {
   s.leader().deliver([name = to.name()](node::NodeCore& core, Instant now) {
@@ -143,20 +122,6 @@ TEST(Marks, KeepALeaderFromBeingReady) {
   expect_well(play, swarm);
 }
 
-TEST(Marks, CountBeforeTheRaiseIsApplied) {
-  const Play play = [](Script& s) {
-    if (!found_and_upgrade(s)) return false;
-    const Cast cast(s);
-    if (!mark_member(s, cast)) return false;
-    s.lose([&, mark = last_index(cast.old)](size_t, size_t to, const node::Frame& frame) {
-      return may_carry_a_write(frame) ||
-             (to == cast.member.number() && says_stable_after(frame, mark));
-    });
-    return raise_level(s, cast.next) && write_without_member(s, cast);
-  };
-  expect_well(play, with_an_old_node(with_long_leases()));
-}
-
 TEST(Marks, AreNotClearedByAnEarlierRecord) {
   const Play play = [](Script& s) {
     if (!s.found()) return false;
@@ -228,15 +193,6 @@ TEST(Marks, EndWithATruncation) {
 
 // ---- the short lease ----
 
-TEST(ShortLease, LongOnesOutlastTheRaise) {
-  const Play play = [](Script& s) {
-    if (!found_and_upgrade(s)) return false;
-    const Cast cast(s);
-    return raise_level(s, cast.next) && write_without_member(s, cast);
-  };
-  expect_well(play, with_an_old_node(with_long_leases(200ms)));
-}
-
 bool leases_have_gaps(Script& s) {
   const auto lacks_lease = [&] {
     return !Script::has_lease(s.at(0)) || !Script::has_lease(s.at(1)) ||
@@ -249,44 +205,24 @@ NodeStatus status_at(const Place& place) {
   return place.core().status(place.clock().now());
 }
 
-TEST(ShortLease, AnUpgradedClusterKeepsItsLocalReads) {
+// A cluster that was raised to level 3 on slow links has the long pace in its stored parameters.
+TEST(ShortLease, AClusterWithTheLongPaceKeepsItsLocalReads) {
   for (const Duration round_trip : {2ms, 45ms, 76ms}) {
-    Script s(1, with_an_old_node(with_round_trip(round_trip)));
-    ASSERT_TRUE(found_and_upgrade(s) && raise_level(s, s.at(0)));
-    // The choice also reaches a node that joins later.
+    Swarm swarm = with_round_trip(round_trip);
+    swarm.parameters.keeps_long_pace = round_trip == 76ms;
+    Script s(1, swarm);
+    ASSERT_TRUE(s.found());
+    // The pace also reaches a node that joins later.
     s.at(1).replace();
     s.pass(10s);
     ASSERT_TRUE(move_leadership(s, s.at(1)));
     s.pass(5s);
     EXPECT_FALSE(leases_have_gaps(s)) << round_trip / 1ms;
     const auto is_long = [&] { return s.at(1).gate().lease_end() > s.at(1).clock().now() + 200ms; };
-    EXPECT_EQ(s.pass_until(is_long, 1s), round_trip == 76ms) << round_trip / 1ms;
+    EXPECT_EQ(s.pass_until(is_long, 1s), swarm.parameters.keeps_long_pace) << round_trip / 1ms;
     EXPECT_EQ(status_at(s.at(0)).waiting_for, "");
     EXPECT_EQ(s.failure(), "");
   }
-}
-
-TEST(ShortLease, ABriefDelayDoesNotDecideTheRaise) {
-  Script s(1, with_an_old_node(with_round_trip(2ms)));
-  ASSERT_TRUE(found_and_upgrade(s));
-  const Cast cast(s);
-  // The first answer that the next leader gets from the member is late.
-  s.lose([&](size_t from, size_t, const node::Frame&) { return from == cast.member.number(); });
-  s.keep([&](size_t from, size_t to, const node::Frame& frame) {
-    return from == cast.member.number() && to == cast.next.number() &&
-           raft_message<consensus::AppendEntriesResult>(frame) != nullptr;
-  });
-  ASSERT_TRUE(move_leadership(s, cast.next));
-  cast.next.deliver([](node::NodeCore& core, Instant now) {
-    core.operate(now, node::AdminKind::kRaise, {}, now + 5s, [](const Status&) {});
-  });
-  s.pass(100ms);
-  s.give();
-  s.pass(150ms);
-  s.lose(nullptr);
-  s.pass(2s);
-  ASSERT_EQ(cast.next.core().level(), kLevelThree);
-  EXPECT_LE(cast.next.gate().lease_end(), cast.next.clock().now() + 200ms);
 }
 
 TEST(ShortLease, SlowLinksAreReportedWithASettingThatCuresThem) {

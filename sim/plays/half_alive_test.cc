@@ -61,7 +61,6 @@ class Cluster : public Script {
  public:
   explicit Cluster(const Swarm& settings = defaults(), size_t absent = 0) : Script(1, settings) {
     EXPECT_TRUE(found(settings.places() - absent));
-    EXPECT_TRUE(pass_until([&] { return leader().core().level() >= kLevelThree; }));
     pass(1s);
   }
   ~Cluster() { EXPECT_EQ(failure(), ""); }

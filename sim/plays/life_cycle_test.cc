@@ -142,19 +142,6 @@ TEST(LifeCycle, AResumedInitialMemberIsNotReplaced) {
   expect_well_on_disks(only_one_founder_has_started);
 }
 
-TEST(LifeCycle, ABootstrapBelowLevelThreeWritesNoData) {
-  Swarm swarm = Script::durable();
-  swarm.levels = {kLevelThree, kLevelThree, kLevelTwo};
-  expect_well(
-      [](Script& s) {
-        if (!founds_with_key(s)) return false;
-        s.expect(!has_file(s.at(0), "log-") && !has_file(s.at(0), "manifest"), "it wrote files");
-        s.expect(!s.at(0).disk_status().is_durable, "it claims to be durable");
-        return true;
-      },
-      swarm);
-}
-
 // ---- giving up the id ----
 
 bool damaged_copy_of_a_write(Script& s) {

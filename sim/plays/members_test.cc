@@ -40,6 +40,35 @@ TEST(Members, ARemovalWhileALeaseMayRun) {
   expect_well(removal_of_a_holder);
 }
 
+// Isolates the member, and puts its removal into the leader's log alone.
+//
+// The member lags and loses its lease first. So it can be removed as soon as it is silent, and its
+// silence mark stays in one log too. The next leader does not learn of the back-off.
+bool removes_in_own_log(Script& s, Place& leader, Place& member) {
+  s.lose([](size_t, size_t, const node::Frame& frame) {
+    return std::holds_alternative<node::ImpairmentReport>(frame.message);
+  });
+  member.pause(200ms);
+  if (!s.written(leader, "early", "value")) return false;
+  s.pass(3500ms);
+  s.isolate(member);
+  s.pass(400ms);
+  s.lose([](size_t, size_t, const node::Frame& frame) {
+    return has_entries(frame) || std::holds_alternative<node::ImpairmentReport>(frame.message);
+  });
+  return gives_up(s, leader, member);
+}
+
+// Three voters.
+Swarm with_a_long_backoff(size_t standbys) {
+  Swarm swarm = Script::swarm(3, standbys);
+  swarm.parameters.voters_max = 3;
+  lease::Times times = swarm.times();
+  times.backoff_min = 10s;
+  swarm.lease_times = times;
+  return swarm;
+}
+
 // A leader whose barrier is not committed reads under its quorum lease. Its predecessor, which had
 // a removal of it in its log, leads again without it.
 bool removed_leader(Script& s) {
@@ -47,11 +76,7 @@ bool removed_leader(Script& s) {
   Place& first = s.leader();
   Place& removed = s.other(0, {&first});
   Place& third = s.other(1, {&first});
-  s.isolate(removed);
-  s.pass(600ms);
-  // Once nothing is promised to it, and in one log alone.
-  s.lose(entries_from(first));
-  if (!gives_up(s, first, removed)) return false;
+  if (!removes_in_own_log(s, first, removed)) return false;
   s.isolate(first);
   s.lose(entries_from(removed));
   s.mend(removed, third);
@@ -72,9 +97,9 @@ bool removed_leader(Script& s) {
 }
 
 TEST(Members, ALeaderThatReadsBeforeItsBarrierIsCommitted) {
-  Swarm swarm = Script::swarm();
+  Swarm swarm = with_a_long_backoff(0);
   for (node::CoreLimits& limits : swarm.limits) limits.replication_bytes = 2'000;
-  expect_well(removed_leader, without_silence_marks(swarm));
+  expect_well(removed_leader, swarm);
 }
 
 // The same, and it is a member that the new leader grants a lease: it has its barrier, nobody else.
@@ -90,20 +115,7 @@ bool removed_holder(Script& s) {
   Place& removed = *found;
   Place& next = s.other(0, {&first, &removed});
   Place& third = s.other(1, {&first, &removed});
-  // It lags and loses its lease first. So it can be removed as soon as it is silent, and its
-  // silence mark stays in one log too. The next leader does not learn of the back-off.
-  s.lose([](size_t, size_t, const node::Frame& frame) {
-    return std::holds_alternative<node::ImpairmentReport>(frame.message);
-  });
-  removed.pause(200ms);
-  if (!s.written(first, "early", "value")) return false;
-  s.pass(3500ms);
-  s.isolate(removed);
-  s.pass(400ms);
-  s.lose([](size_t, size_t, const node::Frame& frame) {
-    return has_entries(frame) || std::holds_alternative<node::ImpairmentReport>(frame.message);
-  });
-  if (!gives_up(s, first, removed)) return false;
+  if (!removes_in_own_log(s, first, removed)) return false;
   s.isolate(first);
   s.rejoin(removed);
   s.cut(removed, first);
@@ -126,21 +138,8 @@ bool removed_holder(Script& s) {
   return s.written(first, "key", "value") && s.now() - since < 2400ms;  // of 3 s, drift allowed for
 }
 
-Swarm with_a_long_backoff() {
-  Swarm swarm = Script::swarm(3, 1);
-  swarm.parameters.voters_max = 3;
-  lease::Times times = swarm.times();
-  times.backoff_min = 10s;
-  swarm.lease_times = times;
-  return swarm;
-}
-
 TEST(Members, AGrantBeforeTheBarrierIsCommitted) {
-  expect_well(removed_holder, with_a_long_backoff());
-}
-
-TEST(Members, AGrantBeforeTheBarrierIsCommittedAtLevelOne) {
-  expect_well(removed_holder, without_silence_marks(with_a_long_backoff()));
+  expect_well(removed_holder, with_a_long_backoff(1));
 }
 
 // Who leads alone grants leases; then there are three, two of which can go on without the third.
@@ -229,12 +228,6 @@ Swarm four_without_leases() {
 
 TEST(Members, AChangeOfMembersBeforeTheBarrierIsCommitted) {
   expect_well(crossing_changes, four_without_leases());
-}
-
-TEST(Members, AChangeOfMembersBeforeTheBarrierIsCommittedAtLevelTwo) {
-  Swarm swarm = four_without_leases();
-  swarm.levels.assign(swarm.places(), kLevelTwo);
-  expect_well(crossing_changes, swarm);
 }
 
 bool is_well(const Place& place) {

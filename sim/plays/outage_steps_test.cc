@@ -1,8 +1,7 @@
-// All machines lose power at each file operation of a membership change, a snapshot transfer and a
-// level raise, while a client writes. The cluster must come back with every acknowledged write.
+// All machines lose power at each file operation of a membership change and of a snapshot transfer,
+// while a client writes. The cluster must come back with every acknowledged write.
 #include <gtest/gtest.h>
 
-#include <algorithm>
 #include <array>
 #include <functional>
 #include <memory>
@@ -11,7 +10,6 @@
 #include <vector>
 
 #include "consensus/entry_log.h"
-#include "node/peer/member_description.h"
 #include "sim/plays/test_play.h"
 
 namespace ram::sim {
@@ -128,28 +126,6 @@ TEST(OutageSteps, ALaggingVoterReceivesASnapshot) {
     const LogIndex last = leader.core().replica()->last();
     return Procedure{&lagging, [&leader, &lagging, last] {
                        return leader.core().replica()->match(lagging.member()) > last;
-                     }};
-  });
-}
-
-TEST(OutageSteps, TheLevelRises) {
-  Swarm swarm = Script::durable();
-  swarm.levels = {kLevelOfThis, kLevelOfThis, kLevelTwo};
-  expect_survives_each_step(swarm, [](Script& script) {
-    script.at(2).replace();
-    script.expect(script.settle() && script.pass_until(has_voter_count(script.leader(), 3)),
-                  "the upgraded node does not join");
-    Place& leader = script.leader();
-    script.expect(leader.core().level() == kLevelTwo, "the level rose unasked");
-    leader.deliver([](node::NodeCore& core, Instant now) {
-      core.operate(now, node::AdminKind::kRaise, {}, now + std::chrono::seconds(5),
-                   [](const Status&) {});
-    });
-    return Procedure{&leader, [&leader] {
-                       return std::ranges::all_of(leader.core().replica()->committed().servers,
-                                                  [](const consensus::Server& server) {
-                                                    return node::has_disk(server.description);
-                                                  });
                      }};
   });
 }

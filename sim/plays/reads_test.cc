@@ -187,11 +187,12 @@ bool reader_of_one_that_was_behind(Script& s) {
 TEST(Reads, AReaderThatLooksAtItsLeaseLast) {
   Swarm swarm = Script::swarm();
   swarm.pass_max = 2ms;
+  swarm.parameters.failover_after = 1s;  // the lease ends before the member gets a silence mark
   lease::Times times = *swarm.lease_times;
   times.lease = 500ms;
   times.backoff_min = times.backoff_max = Duration(0);
   swarm.lease_times = times;
-  expect_well(reader_of_one_that_was_behind, without_silence_marks(swarm));
+  expect_well(reader_of_one_that_was_behind, swarm);
 }
 
 // A message that comes late has an older entry of a key than the one that its readers wait for.

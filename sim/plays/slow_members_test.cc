@@ -314,25 +314,6 @@ TEST_P(SlowMember, ItIsNotReadyAndHoldsNoLease) {
   }
 }
 
-// A raise needs only the members' versions.
-TEST_P(SlowMember, ALevelRaiseDoesNotWaitForIt) {
-  Swarm swarm = with_disks();
-  swarm.levels.assign(swarm.places(), kLevelFour);
-  Cluster c(GetParam(), swarm);
-  for (size_t i = 0; i < 3; ++i) {
-    c.at(i).upgrade();
-    c.at(i).crash();
-    c.at(i).start();
-    ASSERT_TRUE(c.settle());
-  }
-  Place& slow = c.follower(0);
-  c.fall_behind(slow);
-  EXPECT_EQ(c.operate(c.leader(), AdminKind::kRaise), "");
-  EXPECT_LT(c.longest_write(c.leader(), 1s), kUsualPause);
-  c.expect_still_behind(slow);
-  EXPECT_TRUE(c.soon([&] { return slow.status().level == static_cast<uint64_t>(kLevelOfThis); }));
-}
-
 TEST(SlowCopy, ASplitWaitsForIt) {
   Script s(1, swarm_for(Lag::kBurst, Script::swarm(1, 1)));
   Place& parent = s.at(0);

@@ -145,10 +145,7 @@ MemberState state_at(const Place& place, const Place& member) {
 // ---- who can acknowledge ----
 
 TEST(Obstacles, ALeaveIsRefusedUntilTheReceiverHasItsSnapshot) {
-  Swarm old = tight();
-  old.levels.assign(3, kLevelFour);
-  for (node::CoreLimits& limits : old.limits) limits.log_entries = 20;
-  for (const Swarm& swarm : {tight(), tight(Script::durable()), old}) {
+  for (const Swarm& swarm : {tight(), tight(Script::durable())}) {
     Cluster c(swarm);
     Place& receiver = c.follower();
     Place& healthy = c.follower(1);

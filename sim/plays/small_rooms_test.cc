@@ -111,16 +111,6 @@ TEST(ShortLog, ItIsKeptForAPausedMemberAcrossAnElectionAndThenShrinksWithoutAWri
   EXPECT_EQ(s.failure(), "");
 }
 
-TEST(ShortLog, BelowLevelFiveTheWholeLogIsKept) {
-  Swarm swarm = with_short_logs(Script::swarm());
-  swarm.levels = {kLevelFour, kLevelFive, kLevelFive};
-  Script s(1, swarm);
-  ASSERT_TRUE(s.found());
-  ASSERT_TRUE(write_keys(s, 30));
-  s.pass(1s);
-  for (size_t i = 0; i < 3; ++i) EXPECT_GT(log_size(s.at(i)), 30U);
-}
-
 TEST(SmallRooms, AReceiverThatHasDroppedServesNothingAndKeepsItsUsers) {
   Script s(1, with_small_rooms(Script::swarm()));
   ASSERT_TRUE(s.found());

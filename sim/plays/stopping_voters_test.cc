@@ -98,19 +98,15 @@ TEST(StoppingVoters, OneOfFourGivesUpItsVoteAndGetsItBack) {
   EXPECT_EQ(s.failure(), "");
 }
 
-TEST(StoppingVoters, NoVoteGoesBelowKeepVotersOrLevelFour) {
-  Swarm kept = Script::durable(4);
-  kept.keep_voters = 4;
-  Swarm old = Script::durable(4);
-  old.levels.assign(4, kLevelThree);
-  for (const Swarm& swarm : {kept, old}) {
-    Script s(1, swarm);
-    ASSERT_TRUE(s.found() && s.settle());
-    EXPECT_LT(stop(s, {s.other(0, {&s.leader()}).number()}), 50ms);
-    s.pass(1s);
-    EXPECT_EQ(voters(s.leader()), 4U) << "a vote was taken";
-    EXPECT_EQ(s.failure(), "");
-  }
+TEST(StoppingVoters, NoVoteGoesBelowKeepVoters) {
+  Swarm swarm = Script::durable(4);
+  swarm.keep_voters = 4;
+  Script s(1, swarm);
+  ASSERT_TRUE(s.found() && s.settle());
+  EXPECT_LT(stop(s, {s.other(0, {&s.leader()}).number()}), 50ms);
+  s.pass(1s);
+  EXPECT_EQ(voters(s.leader()), 4U) << "a vote was taken";
+  EXPECT_EQ(s.failure(), "");
 }
 
 TEST(StoppingVoters, FiveThatStopTogetherRemainFive) {
@@ -161,24 +157,20 @@ TEST(StoppingVoters, OneThatStopsWithItsSuccessorWaitsForALeaderThatDoesNotKnowY
 }
 
 TEST(StoppingVoters, AStandbyThatHasRestartedAndDiesCostsNoQuorum) {
-  for (const Level level : {kLevelFour, kLevelOfThis}) {
-    Swarm swarm = with_standbys(3, 1, 3);
-    swarm.levels.assign(4, level);
-    Script s(1, swarm);
-    ASSERT_TRUE(s.found(3));
-    s.at(3).start();
-    ASSERT_TRUE(s.settle());
-    stop(s, {3});
-    s.at(3).start();
-    ASSERT_TRUE(s.settle());
-    s.pass(300ms);
-    Place& leader = s.leader();
-    s.at(3).lose_power();
-    s.pass(20ms);
-    stop(s, {s.other(0, {&leader, &s.at(3)}).number()});
-    ASSERT_TRUE(s.written(leader, "key", "value")) << "the quorum is lost";
-    EXPECT_EQ(s.failure(), "");
-  }
+  Script s(1, with_standbys(3, 1, 3));
+  ASSERT_TRUE(s.found(3));
+  s.at(3).start();
+  ASSERT_TRUE(s.settle());
+  stop(s, {3});
+  s.at(3).start();
+  ASSERT_TRUE(s.settle());
+  s.pass(300ms);
+  Place& leader = s.leader();
+  s.at(3).lose_power();
+  s.pass(20ms);
+  stop(s, {s.other(0, {&leader, &s.at(3)}).number()});
+  ASSERT_TRUE(s.written(leader, "key", "value")) << "the quorum is lost";
+  EXPECT_EQ(s.failure(), "");
 }
 
 TEST(StoppingVoters, NobodyWaitsForAStandbyThatCannotVote) {

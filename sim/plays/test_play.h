@@ -41,11 +41,10 @@ inline Script::Lost entries_from(const Place& place) {
   };
 }
 
-// For plays in which the log must stand still while a member is cut off. From level 2 on, the
-// leader logs a silence mark for it. The lease rules are the same at all levels.
-inline Swarm without_silence_marks(Swarm swarm = Script::swarm()) {
-  swarm.levels.assign(swarm.places(), kLevelOne);
-  return swarm;
+inline Script::Lost vote_requests_from(const Place& place) {
+  return [number = place.number()](size_t from, size_t, const node::Frame& frame) {
+    return from == number && raft_message<consensus::RequestVote>(frame) != nullptr;
+  };
 }
 
 // Plays on dice that fit: a play ends early, with false, if others are elected than it is about.

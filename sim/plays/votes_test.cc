@@ -160,18 +160,6 @@ TEST(NonVoting, ANodeInTheJoinListIsNoFounderAndTakesOverNoVote) {
   }
 }
 
-TEST(NonVoting, ANodeWaitsUntilTheClusterHasLevelTwo) {
-  Swarm swarm = Script::swarm(3, 1);
-  swarm.levels = {kLevelOne, kLevelOne, kLevelOne, kLevelOfThis};
-  swarm.non_voting = {3};
-  Script s(1, swarm);
-  ASSERT_TRUE(s.found(3));
-  s.at(3).start();
-  s.pass(3s);
-  EXPECT_EQ(status_at(s.leader()).members, 3U);
-  EXPECT_NE(status_at(s.at(3)).waiting_for.find("only at format level 2"), std::string::npos);
-}
-
 TEST(NonVoting, TheOnlySurvivorRecoversAndLeadsUntilAVoterJoins) {
   Swarm swarm = Script::swarm(1, 1);
   swarm.non_voting = {1};

@@ -208,7 +208,7 @@ Status ShardTools::attempt(const ShardReport& own, const Flags& flags, node::Res
         input.has_definitions = true;
         break;
       case Step::kLoad:
-        (void)send(shard, step->request);  // it has no effect the second time, or below level 5
+        (void)send(shard, step->request);  // it has no effect the second time
         if (restore == nullptr || !load(shard, step->slots)) return tool_was_killed();
         restore->loaded_into = own.cluster;
         restore->loaded = step->slots;

@@ -204,8 +204,7 @@ void Calls::on_written(uint64_t number, const Status& status, const value::Reply
         status.message().find("deadline") != std::string::npos) {
       world_.fail("a write at " + call.place->name() + " timed out behind a long reservation");
     }
-    const bool too_new = status.message().starts_with("needs ram ");
-    if (status.code() == Code::kInvalid && !too_new) world_.fail("invalid: " + status.message());
+    if (status.code() == Code::kInvalid) world_.fail("invalid: " + status.message());
     end(number, status.perhaps_applied() ? Ending::kUnknown : Ending::kRefused);
     return;
   }

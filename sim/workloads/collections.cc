@@ -293,7 +293,7 @@ class Collections final : public Workload {
     if (!place.slot().has_data()) return next();
     const ElapsedMs time = place.slot().time();
     const store::Reading reading(place.slot());
-    machine::Attempt attempt(reading, {.stamp = time, .elapsed = time, .level = kLevelTwo});
+    machine::Attempt attempt(reading, {.stamp = time, .elapsed = time, .level = kLevelOfThis});
     const EncodedCall encoded(*call);
     value::Reply reply;
     attempt.run(encode(encoded.transaction()), reply);

@@ -139,7 +139,7 @@ class Deadlines final : public Workload {
     const store::Reading reading(slot);
     machine::Attempt attempt(reading, {.stamp = time, .wall = slot.wall(time), .elapsed = time});
     const std::optional<End> end = attempt.look(kDeadlinesTable, key.name).end();
-    if (!end || end->at <= time || key.place->core().level() < kLevelTwo) return;
+    if (!end || end->at <= time) return;
     attempt.note_ttl_read(kDeadlinesTable, key.name);
     const milliseconds ttl(static_cast<int64_t>(end->at) - static_cast<int64_t>(time));
     value::Reply reply;
@@ -173,7 +173,7 @@ class Deadlines final : public Workload {
   void probe(const Key& key, int times) {
     const std::optional<End> end = deadline_at(*key.place, key.name);
     const node::NodeCore& core = key.place->core();
-    if (!end || core.level() < kLevelTwo) return;
+    if (!end) return;
     if (applied_stamp(core) <= end->at || !key.place->slot().is_expiry_near()) {
       if (times > 0) later(key, milliseconds(1), [this, key, times] { probe(key, times - 1); });
       return;

@@ -56,7 +56,7 @@ class FieldTtls final : public Workload {
 
   void act(Place& place, Random& random, Next next) override {
     scene_.world.after(milliseconds(100), std::move(next));
-    if (place.slot().current().level() < kLevelThree) return;
+    if (!place.has_machine()) return;
     const bool is_tree = random.one_in(2);
     const Field field{&place, place.id(), is_tree ? "tree" : "inline",
                       "f" + std::to_string(++fields_)};

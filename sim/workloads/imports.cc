@@ -52,7 +52,7 @@ class Imports final : public Workload {
 
   void act(Place& place, Random& random, Next next) override {
     scene_.world.after(milliseconds(200), std::move(next));
-    if (place.core().level() < kLevelThree) return;
+    if (!place.has_machine()) return;
     check_paused(place);
     const uint64_t draw = random.below(32);
     if (draw == 0) {
@@ -71,7 +71,6 @@ class Imports final : public Workload {
   void finish() override {
     Place& place = *scene_.places.front();
     for (int tries = 0; has_begun_ && !is_finished_ && !scene_.world.failed(); ++tries) {
-      if (place.core().level() < kLevelThree) return;  // a recovery has lost the upgrade
       if (tries == 300) return fail("import mode could not be ended");
       const Operation close{.kind = OperationKind::kPut, .table = kOrdinary, .key = kMayBegin.key};
       submit(place, {}, {value::kImportOperation, kEnd, close}, [this](const value::Reply& reply) {

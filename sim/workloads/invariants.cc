@@ -277,7 +277,6 @@ class Bursts final : public Workload {
     }
     std::vector<Calls::Write> writes(count, burst());
     for (Calls::Write& write : writes) {
-      // These need level 1, so an older cluster refuses a part of the group.
       if (!grouping_.one_in(4)) continue;
       write.transaction.edits.push_back(
           {.kind = OperationKind::kPut, .key = {"bursts", "x"}, .value = "y"});

@@ -147,9 +147,6 @@ class Messages final : public Workload {
 
   void check_counts() {
     uint64_t open = 0;
-    for (const Place* place : scene_.places) {
-      if (place->core().level() == kLevelZero) return;
-    }
     for (const auto& listener : listeners_) open += listener->is_open ? 1 : 0;
     for (Place* place : scene_.places) {
       const uint64_t known = place->audience().reached_by({ChannelKind::kPlain, kChannel});

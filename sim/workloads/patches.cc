@@ -4,7 +4,7 @@
 // key. The check: those three agree in every reply, in the store of every node, and in every value
 // that a watch delivers.
 //
-// From level 3 on, a transaction may also store a BITOP of the string, whose result must equal it.
+// A transaction may also store a BITOP of the string, whose result must equal it.
 //
 // A second string gets bursts of single patches, which form series. Its total must equal its sum,
 // and a watch must see it grow by 1 with each change.
@@ -133,7 +133,7 @@ class Patches final : public Workload {
     } else {
       transaction.edits = {{.kind = OperationKind::kAdd, .key = {kTable, kCount}, .delta = 1},
                            increment(kString, random)};
-      if (random.one_in(16) && place.slot().current().level() >= kLevelThree) {
+      if (random.one_in(16) && place.has_machine()) {
         add_bitop(transaction.edits, random);
       }
     }

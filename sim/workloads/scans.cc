@@ -1,7 +1,6 @@
 // Scans that continue at another node with each call, while keys and nodes come and go.
 //
-// Some keys are created together and never deleted, and a scan must return all of them. In a
-// cluster with mixed versions, a scan stays at one process, because each may have its own order.
+// Some keys are created together and never deleted, and a scan must return all of them.
 #include <set>
 
 #include "sim/workloads/workload.h"
@@ -44,13 +43,12 @@ class Scans final : public Workload {
     }
   }
   void look(Place& place, Random& random, Next next) override {
-    call(place, random, {.cluster = place.core().cluster(), .life = place.life()}, std::move(next));
+    call(place, random, {.cluster = place.core().cluster()}, std::move(next));
   }
 
  private:
   struct Scan {
     ClusterId cluster;
-    uint64_t life = 0;  // of the place where it began
     uint64_t cursor = 0;
     std::set<std::string> seen;
     size_t calls = 0, in_vain = 0;
@@ -84,7 +82,7 @@ class Scans final : public Workload {
                         } else if (!operation.seen[0].value || !hand_out(place, random, scan)) {
                           return next();
                         }
-                        go_on(place, random, std::move(scan), std::move(next));
+                        go_on(random, std::move(scan), std::move(next));
                       });
   }
 
@@ -104,17 +102,15 @@ class Scans final : public Workload {
     return false;
   }
 
-  void go_on(Place& place, Random& random, Scan scan, Next next) {
-    const bool stays = !scene_.swarm.levels.empty();
-    Place& other = stays ? place : *scene_.places[random.below(scene_.places.size())];
+  void go_on(Random& random, Scan scan, Next next) {
+    Place& other = *scene_.places[random.below(scene_.places.size())];
     const Duration pause = std::chrono::microseconds(random.below(20'000));
-    scene_.world.after(pause, [this, &other, &random, stays, scan = std::move(scan),
-                               next = std::move(next)]() mutable {
-      if (stays && (!other.lives() || other.life() != scan.life)) return next();
-      if (other.lives()) return call(other, random, std::move(scan), std::move(next));
-      if (++scan.in_vain > kFailedCallsMax) return next();
-      go_on(other, random, std::move(scan), std::move(next));
-    });
+    scene_.world.after(
+        pause, [this, &other, &random, scan = std::move(scan), next = std::move(next)]() mutable {
+          if (other.lives()) return call(other, random, std::move(scan), std::move(next));
+          if (++scan.in_vain > kFailedCallsMax) return next();
+          go_on(random, std::move(scan), std::move(next));
+        });
   }
 
   std::vector<KeyName> keys_;

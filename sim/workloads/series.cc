@@ -4,7 +4,7 @@
 // The check: as long as the revisions of a pipeline are consecutive, nobody else has written, and
 // the list behaves as a stack that the failed transactions have not touched.
 //
-// From level 3 on, a guarded pop follows. It must fail if its list is absent or has a TTL.
+// A guarded pop follows. It must fail if its list is absent or has a TTL.
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -70,7 +70,7 @@ class Series final : public Workload {
       scene_.calls.write_group(place, std::move(writes),
                                [this, known = std::make_shared<Known>()](
                                    const StoreOperation& operation) { check(operation, *known); });
-      if (place.slot().current().level() >= kLevelThree) send_guarded_pop(place, random);
+      if (place.has_machine()) send_guarded_pop(place, random);
     }
     next();
   }
