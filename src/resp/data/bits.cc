@@ -5,9 +5,7 @@
 
 #include "base/limits.h"
 #include "ram/detail.h"
-#include "resp/data/edits.h"
 #include "resp/protocol/numbers.h"
-#include "value/collections/views.h"
 #include "value/strings/byte_kernels.h"
 #include "value/strings/patch.h"
 
@@ -120,21 +118,6 @@ void add_fields(WriteCall& call, std::span<const value::BitField> fields) {
   for (const value::BitField& field : fields) value::add_field(arguments, field);
   const value::OperationKind kind = size_for(fields) > 0 ? value::kEditBits : value::kReadBits;
   Detail::add(call.batch, arguments.in({.kind = kind, .table = call.table, .key = call.words[1]}));
-}
-
-std::vector<std::optional<int64_t>> run_fields_on_whole_value(
-    UpdateCall& call, std::span<const value::BitField> fields) {
-  const std::string_view before = value_of(call, call.words[1]);
-  std::string after(before);
-  after.resize(std::max<size_t>(after.size(), size_for(fields)));
-  std::vector<std::optional<int64_t>> results;
-  for (const value::BitField& field : fields) {
-    std::string bytes = field.bytes_in(value::Views::of(Kind::kString, after));
-    results.push_back(field.apply(bytes));
-    if (field.writes()) after.replace(field.first_byte(), bytes.size(), bytes);
-  }
-  if (after != before) set_value(call, call.words[1], after, "$ setbit");
-  return results;
 }
 
 }  // namespace ram::resp

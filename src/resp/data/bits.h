@@ -7,7 +7,6 @@
 #include <optional>
 #include <span>
 #include <string_view>
-#include <vector>
 
 #include "resp/registry/calls.h"
 #include "value/strings/bits.h"
@@ -33,9 +32,6 @@ std::optional<uint64_t> find_bit(const View& string, bool wanted, uint64_t first
 // Adds the operation that runs `fields` on the call's key. Its answer is a list
 // (value/strings/patch.h).
 void add_fields(WriteCall& call, std::span<const value::BitField> fields);
-// The fallback below format level 2, which rewrites the whole value. Returns the results.
-std::vector<std::optional<int64_t>> run_fields_on_whole_value(
-    UpdateCall& call, std::span<const value::BitField> fields);
 // The size of the shortest string that contains all fields that write.
 uint64_t size_for(std::span<const value::BitField> fields);
 

@@ -5,7 +5,6 @@
 
 #include "base/limits.h"
 #include "resp/data/bits.h"
-#include "resp/data/edits.h"
 #include "resp/protocol/numbers.h"
 #include "resp/registry/command_table.h"
 #include "value/answer.h"
@@ -102,15 +101,6 @@ void bitfield(WriteCall& call, Reply& error) {
   call.answer = answer_results;
 }
 
-void bitfield_of_whole_value(UpdateCall& call, Reply& reply) {
-  const auto fields = parse_fields(call.words, reply);
-  if (!fields || !fields_fit(*fields, reply)) return;
-  reply.array(fields->size());
-  for (const std::optional<int64_t>& result : run_fields_on_whole_value(call, *fields)) {
-    result ? reply.integer(*result) : reply.null();
-  }
-}
-
 const Command kRows[] = {
     row("bitfield", "key [operation [operation ...]]", -2, kWrite | kDenyOom,
         one_key(use::kModify | use::kVariable),
@@ -123,7 +113,6 @@ const Command kRows[] = {
         "array: the integer for GET, the old one for SET, the sum for INCRBY; null for an overflow "
         "with FAIL",
         bitfield, "0.2.0")
-        .updating_before_level_two(bitfield_of_whole_value)
         .inspected_by(needs_of_bitfield),
     row("bitfield_ro", "key [operation [operation ...]]", -2, kReadonly | kFast,
         one_key(use::kRead), "O(n), n: operations",

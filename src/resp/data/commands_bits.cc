@@ -61,11 +61,6 @@ void setbit(WriteCall& call, Reply& error) {
   call.answer = answer_old_bit;
 }
 
-void setbit_of_whole_value(UpdateCall& call, Reply& reply) {
-  const std::optional<value::BitField> field = parse_setbit(call.words, reply);
-  if (field) reply.integer(run_fields_on_whole_value(call, {&*field, 1}).front().value_or(0));
-}
-
 // ---- ranges of bits ----
 
 enum class Unit : uint8_t { kByte, kBit };
@@ -270,8 +265,7 @@ const Command kRows[] = {
         "O(1), plus the bytes that the value grows by",
         "Sets one bit of a value, which grows if needed. A value has at most 16 MiB, so the "
         "highest offset is 134,217,727.",
-        "integer: the old bit", setbit, "0.2.0")
-        .updating_before_level_two(setbit_of_whole_value),
+        "integer: the old bit", setbit, "0.2.0"),
 };
 
 }  // namespace bits_family

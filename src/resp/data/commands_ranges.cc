@@ -1,5 +1,4 @@
 // GETRANGE SUBSTR SETRANGE: parts of a value.
-#include <algorithm>
 #include <string>
 
 #include "ram/detail.h"
@@ -24,37 +23,16 @@ void getrange(ReadCall& call, Reply& reply) {
                   static_cast<uint64_t>(range.last - range.first + 1), reply);
 }
 
-int64_t take_offset(Args& args) {
-  return args.integer_in(0, INT64_MAX, "ERR offset is out of range");
-}
-
 void setrange(WriteCall& call, Reply& error) {
   Args args(call.words, error);
   const std::string_view key = args.next();
-  const int64_t offset = take_offset(args);
+  const int64_t offset = args.integer_in(0, INT64_MAX, "ERR offset is out of range");
   const std::string_view part = args.next();
   if (!args.finish() || !fits(part.size(), error)) return;
   Detail::add(call.batch,
               value::ArgumentWriter().add(part).in(
                   {.kind = value::kPatch, .table = call.table, .key = key, .delta = offset}));
   call.answer = answer_new_length;
-}
-
-void setrange_of_whole_value(UpdateCall& call, Reply& reply) {
-  Args args(call.words, reply);
-  const std::string_view key = args.next();
-  const int64_t offset = take_offset(args);
-  const std::string_view part = args.next();
-  if (!args.finish()) return;
-  const std::string_view before = value_of(call, key);
-  if (part.empty()) return reply.integer(uint64_t{before.size()});
-  const uint64_t end = static_cast<uint64_t>(offset) + part.size();
-  if (!fits(end, reply)) return;
-  std::string value(before);
-  value.resize(std::max<size_t>(value.size(), end));
-  std::ranges::copy(part, value.begin() + offset);
-  set_value(call, key, value, "$ setrange");
-  reply.integer(uint64_t{value.size()});
 }
 
 const Command kRows[] = {
@@ -68,8 +46,7 @@ const Command kRows[] = {
         "O(n), n: bytes written, with the padding",
         "Overwrites part of a value, starting at `offset`. A shorter value is padded with zero "
         "bytes.",
-        "integer: the new length", setrange, "0.2.0")
-        .updating_before_level_two(setrange_of_whole_value),
+        "integer: the new length", setrange, "0.2.0"),
     row("substr", "key start end", 4, kReadonly, one_key(use::kRead),
         "O(n), n: the length of the reply", "The same as GETRANGE.",
         "bulk; empty if the range is empty or the key is absent", getrange, "0.2.0")

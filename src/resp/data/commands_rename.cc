@@ -28,28 +28,12 @@ struct Target {
   std::string_view event;
 };
 
-struct HeldString {
-  std::string value;
-  std::optional<Ending> end;
-};
-
-HeldString string_in(const UpdateCall& call, std::string_view key) {
-  return {std::string(value_of(call, key)), call.attempt.ending(call.table, key)};
-}
-
-void put(UpdateCall& call, const Target& to, const HeldString& held) {
+// Requires: `from` holds a string.
+void copy_string(UpdateCall& call, std::string_view from, const Target& to) {
+  const std::string value(call.attempt.get(call.table, from).value_or(Found()).value);
+  const std::optional<Ending> end = call.attempt.ending(call.table, from);
   call_it(call, to.event);
-  held.end ? call.attempt.put(to.table, to.key, held.value, *held.end)
-           : call.attempt.put(to.table, to.key, held.value);
-}
-
-// Below level 2 there are only strings, and they go through the log. Requires: `from` exists.
-void move_string(UpdateCall& call, std::string_view from, std::string_view event,
-                 const Target& to) {
-  const HeldString held = string_in(call, from);
-  call_it(call, event);
-  call.attempt.erase(call.table, from);
-  put(call, to, held);
+  end ? call.attempt.put(to.table, to.key, value, *end) : call.attempt.put(to.table, to.key, value);
 }
 
 // Only one batch of expired fields is removed before a write. An attempt waits until all are
@@ -79,7 +63,7 @@ void add(WriteCall& call, value::OperationKind kind, std::string_view table, std
 bool copy_value(UpdateCall& call, std::string_view from, const Target& to, Reply& error) {
   const View source = call.attempt.find(call.table, from);
   if (source.kind() == Kind::kString) {
-    put(call, to, string_in(call, from));
+    copy_string(call, from, to);
     return true;
   }
   if (call.moves_to_worker(source.size() + source.bytes() / 1024)) return false;
@@ -124,16 +108,6 @@ void rename(WriteCall& call, Reply&) {
   add(call, value::kLift, call.table, from);
   if (kIfAbsent) add(call, value::OperationKind::kIfAbsent, call.table, to);
   add(call, value::kPlace, call.table, to);
-}
-
-template <bool kIfAbsent>
-void rename_string(UpdateCall& call, Reply& reply) {
-  const std::string_view from = call.words[1];
-  const std::string_view to = call.words[2];
-  if (!exists(call, call.table, from)) return reply.error(kAbsentSource);
-  if (kIfAbsent && exists(call, call.table, to)) return reply.integer(int64_t{0});
-  if (from != to) move_string(call, from, "g rename_from", {call.table, to, "g rename_to"});
-  kIfAbsent ? reply.integer(int64_t{1}) : reply.ok();
 }
 
 // ---- COPY, MOVE ----
@@ -182,15 +156,6 @@ void move(WriteCall& call, Reply& error) {
   call.answer = answer_moved;
 }
 
-void move_string_to_table(UpdateCall& call, Reply& reply) {
-  const std::string_view key = call.words[1];
-  const std::string_view table = call.words[2];
-  if (!check_tables(call.table, table, reply)) return;
-  const bool moves = exists(call, call.table, key) && !exists(call, table, key);
-  if (moves) move_string(call, key, "g move_from", {table, key, "g move_to"});
-  reply.integer(int64_t{moves});
-}
-
 // The last DB option counts.
 AccessNeeds needs_of_copy(Words words) {
   AccessNeeds needs;
@@ -216,18 +181,15 @@ const Command kRows[] = {
     row("move", "key table", 3, kWrite | kFast, one_key(use::kModify), kCost,
         "Moves a key to another table, unless the key exists there.",
         "integer: 1 if the key was moved, otherwise 0", move, "0.2.0")
-        .updating_before_level_two(move_string_to_table)
         .inspected_by(needs_of_move),
     row("rename", "key newkey", 3, kWrite, {key_at(1, use::kTake), key_at(2, use::kOverwrite)},
         kCost, "Renames a key. An existing `newkey` is overwritten.",
-        "OK; an error if the key is absent", rename<false>, "0.2.0")
-        .updating_before_level_two(rename_string<false>),
+        "OK; an error if the key is absent", rename<false>, "0.2.0"),
     row("renamenx", "key newkey", 3, kWrite | kFast,
         {key_at(1, use::kTake), key_at(2, use::kCreate)}, kCost,
         "Renames a key, unless `newkey` exists.",
         "integer: 1 if the key was renamed, otherwise 0; an error if the key is absent",
-        rename<true>, "0.2.0")
-        .updating_before_level_two(rename_string<true>),
+        rename<true>, "0.2.0"),
 };
 
 }  // namespace rename_family

@@ -18,11 +18,6 @@ void refuse_over_limit(UpdateCall& call, const Status& why, Reply& reply) {
 
 }  // namespace
 
-std::string_view value_of(const UpdateCall& call, std::string_view key) {
-  const std::optional<Found> found = call.attempt.get(call.table, key);
-  return found ? found->value : std::string_view();
-}
-
 void call_it(UpdateCall& call, std::string_view event) {
   if (call.names_events()) (void)call.attempt.apply(Batch().publish(value::kCalledChannel, event));
 }

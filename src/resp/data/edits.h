@@ -11,9 +11,6 @@
 
 namespace ram::resp {
 
-// Returns the value of `key` in the call's table, or an empty string if the key does not exist.
-std::string_view value_of(const UpdateCall& call, std::string_view key);
-
 // Names the keyspace event for the next edit, such as "$ setrange". Needed where the edit alone
 // would be reported as a different event (value/keys/key_events.h).
 void call_it(UpdateCall& call, std::string_view event);

@@ -52,9 +52,9 @@ bool run_on_attempt(const Command& command, UpdateCall& call, Progress& progress
   written.answer = nullptr;
   // A script that edits and reads a large string in turn would keep a copy of each version.
   if (!command.is<ReadHandler>()) Detail::drop_copies(call.attempt);
-  if (const UpdateHandler update = update_of(command, call.attempt)) {
+  if (const auto* const update = std::get_if<UpdateHandler>(&command.handler)) {
     const size_t start = reply.output().size();
-    if (check_numkeys(command, call.words, reply)) update(call, reply);
+    if (check_numkeys(command, call.words, reply)) (*update)(call, reply);
     if (Detail::take_wrong_kind(call.attempt)) {
       reply.output().resize(start);
       reply.error(kWrongType);

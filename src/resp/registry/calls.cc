@@ -2,7 +2,6 @@
 
 #include <string>
 
-#include "base/level.h"
 #include "ram/attempt.h"
 #include "ram/detail.h"
 #include "resp/registry/command.h"
@@ -131,18 +130,8 @@ void run_read(const Command& command, ReadCall& call, Reply& reply) {
   reply.error(kWrongType);
 }
 
-UpdateHandler update_of(const Command& command, const Moment& now) {
-  if (const auto* const update = std::get_if<UpdateHandler>(&command.handler)) return *update;
-  if (command.before_level_two == nullptr) return nullptr;
-  return Level{Detail::level(now)} < kLevelTwo ? command.before_level_two : nullptr;
-}
-
 void run_write(const Command& command, WriteCall& call, Reply& error) {
   if (command.keys.are_scattered && !check_numkeys(command, call.words, error)) return;
-  if (command.before_level_two != nullptr && call.node != nullptr) [[unlikely]] {
-    call.needs_attempt = update_of(command, call.node->moment()) != nullptr;
-    if (call.needs_attempt) return;
-  }
   std::get<WriteHandler>(command.handler)(call, error);
 }
 

@@ -152,7 +152,6 @@ struct Command {
   Inspector inspect = nullptr;
   ControlHandler shortcut = nullptr;
   bool (*blocks)(Words words) = nullptr;
-  UpdateHandler before_level_two = nullptr;
   RangeParser range = nullptr;
 
   // Adds ACL categories, separated by blanks, to those that its group and flags imply.
@@ -182,11 +181,6 @@ struct Command {
   // may wait.
   constexpr Command blocking_if(bool (*when)(Words), ControlHandler how) const {
     return with(&Command::blocks, when).with_shortcut(how);
-  }
-
-  // For a released command whose Write needs cluster level 2: `how` runs it until then.
-  constexpr Command updating_before_level_two(UpdateHandler how) const {
-    return with(&Command::before_level_two, how);
   }
 
   bool has(Flag flag) const { return (flags & flag) != 0; }
@@ -231,8 +225,6 @@ inline WriteCall run_write(const Command& command, const RequestContext& context
   run_write(command, call, error);
   return call;
 }
-// The handler that runs `command` as an Update at the cluster level of `now`; null: it is none.
-UpdateHandler update_of(const Command& command, const Moment& now);
 // Returns false, and writes the error, if the request has an invalid numkeys.
 bool check_numkeys(const Command& command, Words words, Reply& error);
 
