@@ -95,7 +95,7 @@ class RAM_EXPORT Attempt : public Moment {
 
   // Lets several callers share one attempt: starts a new portion, which holds the next caller's
   // edits. All portions commit together, atomically, but each gets its own revision, and watchers
-  // are notified of each. Using more than one portion requires format level 1 or higher.
+  // are notified of each.
   void begin_portion();
 
   // Like Batch::written_by(), for the current portion.

@@ -15,9 +15,6 @@
 //   batch.step().if_absent("seats", "1a").put("seats", "1a", "bob");
 //   batch.step().add("visits", "bob", 1);
 //
-// Ends, owners, steps, messages, and conditions on what did not change are of 0.2: while a member
-// runs an older version, a batch that has them is refused as kInvalid, saying which.
-//
 // Not thread-safe. Arguments beyond a limit (docs/reference/limits.md) are found when the batch is
 // committed.
 #pragma once
@@ -100,7 +97,7 @@ class RAM_EXPORT Batch {
   Batch& clear_all();
 
   // Edits of a collection: batch.hash("users", "bob").set("name", "Bob"). Each edit returns the
-  // batch. They need version 0.3 on all members. See ram/hash.h, set.h, sorted_set.h and list.h.
+  // batch. See ram/hash.h, set.h, sorted_set.h and list.h.
   HashEdits hash(std::string_view table, std::string_view key);
   SetEdits set(std::string_view table, std::string_view key);
   SortedSetEdits sorted_set(std::string_view table, std::string_view key);

@@ -4,8 +4,8 @@
 // Table::erase, expire, contains and watch work on a collection as on any key.
 //
 // Calls block, call back and fail like those of Table. They also fail with kInvalid, not applied,
-// if the key holds another kind, or while a member of the cluster is older than version 0.3. Writes
-// take the TTL and the owner of their WriteOptions; without them, the key keeps its TTL.
+// if the key holds another kind. Writes take the TTL and the owner of their WriteOptions; without
+// them, the key keeps its TTL.
 //
 // Thread-safe. A handle may outlive its Node: calls then fail with kUnavailable.
 #pragma once
@@ -43,9 +43,15 @@ class RAM_EXPORT Collection {
   }
 #endif
 
-  const Table& table() const { return table_; }
-  const std::string& key() const { return key_; }
-  Kind kind() const { return kind_; }
+  const Table& table() const {
+    return table_;
+  }
+  const std::string& key() const {
+    return key_;
+  }
+  Kind kind() const {
+    return kind_;
+  }
 
  protected:
   Collection(Table table, std::string_view key, Kind kind)

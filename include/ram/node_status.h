@@ -200,7 +200,6 @@ struct OtherShard {
   uint64_t end_slot = 0;  // the first that it does not have
   bool silent = false;    // HealthCode::kShardSilent
   bool differs = false;   // HealthCode::kShardDiffers
-  // Of a shard below format level 4, only the nodes' `client`, `state` and `leader` are known.
   std::vector<Node> nodes;
   uint64_t term = 0;             // 0: not known
   std::optional<Health> health;  // of its leader; nothing: not known now
@@ -243,8 +242,8 @@ struct NodeStatus {
   std::string delayed_by;
   uint64_t delayed_ms = 0;
   std::string version;
-  // The cluster's format level, which is 0 for ram 0.1. If it is lower than this version supports,
-  // `level_waits_for` says why, in one line.
+  // The cluster's format level. If it is lower than this version supports, `level_waits_for` says
+  // why, in one line.
   uint64_t level = 0;
   std::string level_waits_for;
   uint64_t uptime_ms = 0;
@@ -332,12 +331,11 @@ struct Member {
   uint64_t level = 0;             // what it understands,
   bool holds_level = false;       // or less, as it was told to (NodeOptions::hold_level)
   uint64_t memory_bytes_max = 0;  // that it allows the data; 0: it did not say, or has no limit
-  // Its keys have an order of their own until it is started again: a scan goes on at another node
-  // only if neither says so. Known at the leader, and of a node itself.
+  // Always false: all members scan keys in the same order.
   bool own_order = false;
   uint64_t since_ms = 0;    // how long in this state, as this node saw it
   std::string waiting_for;  // if it joins; one line
-  // What it last reported (NodeOptions::server_status). Nothing: it has no server, or runs 0.2.
+  // What it last reported (NodeOptions::server_status). Nothing: it has no server.
   std::optional<ServerStatus> server;
   DiskState disk = DiskState::kOff;
   // Its DiskInfo::bytes and free_bytes, as it last reported them. Both 0: not known.

@@ -118,9 +118,9 @@ struct NodeOptions {
   // failover_after to 24 h.
   std::chrono::nanoseconds evict_after = std::chrono::minutes(5);
 
-  // While a cluster is upgraded node by node, it uses nothing that an older member does not
-  // understand; with this on one node it stays so afterwards, and the way back to the older version
-  // is open: 0 for 0.1. At most 255; nothing: as soon as all members understand more, it is used.
+  // Keeps the cluster's format level at or below this number after an upgrade, so that you can
+  // still downgrade. One node with it is enough. From 5 to 255. Without it, the level rises once
+  // all members support a higher one.
   std::optional<unsigned> hold_level;
 
   // Entries, keys and values together. All members hold the same: the least that one of them allows

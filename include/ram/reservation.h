@@ -64,10 +64,9 @@ class RAM_EXPORT Reservation {
   // turns, and the callers of one node are served in order.
   //
   // Blocks; not to be called from a callback. Cost: up to three round trips, after the queue.
-  // Errors: kInvalid, a long one is refused, because `run_time` exceeds `timeout`, the last ones
-  // were wasted, or the format level is below 3; kOverloaded, the queue is too long or the
-  // timeout has passed; kUnavailable, there is no quorum or the format level is below 2;
-  // kJoining. After any of them you can still commit without a reservation.
+  // Errors: kInvalid, a long one is refused, because `run_time` exceeds `timeout` or the last ones
+  // were wasted; kOverloaded, the queue is too long or the timeout has passed; kUnavailable, there
+  // is no quorum; kJoining. After any of them you can still commit without a reservation.
   static Result<Reservation> request(Node& node, const ReservationOptions& options);
   static void request(Node& node, const ReservationOptions& options,
                       Callback<Result<Reservation>> callback);

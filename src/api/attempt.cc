@@ -9,6 +9,7 @@
 #include "api/attempt_inside.h"
 #include "api/batch_access.h"
 #include "api/server_port.h"
+#include "base/level.h"
 #include "base/limits.h"
 #include "machine/hash_view.h"
 #include "owners/owners.h"
@@ -72,10 +73,10 @@ Attempt::Attempt(const void* slot, const channels::Subscriptions& audience,
     : Moment(slot) {
   Moment::Inside& moment = Moment::Inside::of(*this);
   const ElapsedMs time = moment.slot.time_now();
-  const value::Now now{.stamp = time,
-                       .wall = moment.slot.wall(time),
-                       .elapsed = time,
-                       .level = moment.reading->store().level()};
+  // Data below level 5 is raised before any transaction commits.
+  const Level level = std::max(moment.reading->store().level(), kLevelFive);
+  const value::Now now{
+      .stamp = time, .wall = moment.slot.wall(time), .elapsed = time, .level = level};
   edits_ = std::make_unique<Edits>(*moment.reading, now, audience);
   moment.attempt = &edits_->attempt;
   moment.began = wall_ms ? WallMs(*wall_ms) : edits_->attempt.now().wall;
@@ -161,24 +162,22 @@ std::optional<Batch> Attempt::prepare(CallTime& call) {
   const std::chrono::milliseconds now(static_cast<int64_t>(attempt.now().elapsed));
   call.began = std::min(call.began.value_or(now), now);
   const bool fixes_deadlines = attempt.sets_ttl_after_read();
-  Batch removals;
+  // Keys that expire during the call may stay, or an attempt that reads many would never finish.
+  // But a key with no time left reads as having 1 ms, and that must not be written back.
+  const ElapsedMs overdue_before{fixes_deadlines ? now.count() + 1 : call.began->count()};
   // StoreSlot::is_expiry_near() is no shortcut here: the snapshot can have an expired key that the
   // store has removed since.
-  if (attempt.now().level >= kLevelTwo) {
-    // Keys that expire during the call may stay, or an attempt that reads many would never finish.
-    // But a key with no time left reads as having 1 ms, and that must not be written back.
-    const ElapsedMs overdue_before{fixes_deadlines ? now.count() + 1 : call.began->count()};
-    const store::Reading reading(Moment::Inside::of(*this).slot);
-    attempt.for_each_overdue(overdue_before, [&](std::string_view table, std::string_view key) {
-      const store::Table* const stored = reading.table(table);
-      if (stored != nullptr && stored->is_expiry_paused()) return;
-      BatchAccess::edit(removals,
-                        {.kind = value::OperationKind::kExpire, .table = table, .key = key});
-    });
-    const ElapsedMs began{call.began->count()};
-    add_field_removals(attempt, reading, attempt.has_read_due_field() ? overdue_before : began,
-                       removals);
-  }
+  Batch removals;
+  const store::Reading reading(Moment::Inside::of(*this).slot);
+  attempt.for_each_overdue(overdue_before, [&](std::string_view table, std::string_view key) {
+    const store::Table* const stored = reading.table(table);
+    if (stored != nullptr && stored->is_expiry_paused()) return;
+    BatchAccess::edit(removals,
+                      {.kind = value::OperationKind::kExpire, .table = table, .key = key});
+  });
+  const ElapsedMs began{call.began->count()};
+  add_field_removals(attempt, reading, attempt.has_read_due_field() ? overdue_before : began,
+                     removals);
   if (removals.edits() > 0 || (fixes_deadlines && !call.is_current)) return removals;
   attempt.fix_deadlines();
   return std::nullopt;
@@ -213,9 +212,8 @@ Batch Attempt::batch() const {
   // The snapshot may be stale, so the log decides: either a guard fails, or this does.
   if (const auto& wrong = edits_->attempt.wrong_kind) batch.get(wrong->table, wrong->key);
   // One guard for each table may fit where those of its keys do not. Any other write to the table
-  // is then a conflict. At level 0 each node has change stamps of its own.
+  // is then a conflict.
   if (!BatchAccess::is_valid(batch) && Moment::Inside::of(*this).reading &&
-      edits_->attempt.now().level != kLevelZero &&
       edits_->attempt.guard_unchanged_tables(Revision(UINT64_MAX))) [[unlikely]] {
     batch = this->batch();
   }
@@ -252,9 +250,7 @@ bool Detail::is_spent(const Attempt& attempt) {
 }
 
 bool Detail::guard_unchanged_tables(Attempt& attempt, uint64_t revision) {
-  // At level 0 each node has change stamps of its own.
-  return Level{level(attempt)} != kLevelZero &&
-         attempt.edits_->attempt.guard_unchanged_tables(Revision(revision));
+  return attempt.edits_->attempt.guard_unchanged_tables(Revision(revision));
 }
 
 }  // namespace ram

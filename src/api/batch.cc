@@ -168,7 +168,7 @@ Batch& BatchAccess::step_condition(Batch& batch, const Condition& part) {
   return batch;
 }
 
-// Older members would drop a transaction without a word that has not the level of its parts.
+// A transaction whose level is below that of one of its parts does not decode.
 void BatchAccess::require(Batch& batch, Level level) {
   batch.level_ = std::max(batch.level_, static_cast<uint8_t>(level));
 }

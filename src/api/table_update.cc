@@ -34,7 +34,6 @@ struct Update {
     wrong = check_kind(found, Kind::kString);
     if (!wrong.ok()) return;
     const std::string old(found.exists() ? found.string() : absent);
-    const bool ends = found.has_ttl();
     let_go();
     Result<std::string> changed = change(old);
     wrong = changed.status();
@@ -43,8 +42,7 @@ struct Update {
     wrong = check_size("value", value.size(), kValueBytesMax);
     if (!wrong.ok()) return;
     Batch put;
-    // Use put_keeping_end() only for a key with a TTL, because older members do not understand it.
-    if (ends && !options.time_to_live) {
+    if (!options.time_to_live) {
       put.put_keeping_end(table, key, value);
       if (options.owner != nullptr) put.own(table, key, *options.owner);
     } else {

@@ -34,7 +34,7 @@ Result<std::string> library_name(std::string_view source);
 struct Registration {
   std::vector<RegisteredFunction> functions;
   size_t bytes = 0;
-  // Valkey's names, which Redis and ram 0.3 lack: the global `server`, and constants of `redis`.
+  // Valkey's names, which Redis lacks: the global `server`, and constants of `redis`.
   bool may_use_server = true;
 };
 

@@ -40,10 +40,7 @@ bool may_use_valkey_names(lua_State* lua) {
 // The same for the globals of a library that is loading, except for `server`.
 int refuse_name_but_server(lua_State* lua) {
   lua_pushliteral(lua, "server");
-  if (lua_rawequal(lua, 2, -1) == 0) return refuse_name(lua);
-  if (!may_use_valkey_names(lua)) {
-    return luaL_error(lua, "the global 'server' needs ram 0.4 on all nodes; use 'redis'");
-  }
+  if (lua_rawequal(lua, 2, -1) == 0 || !may_use_valkey_names(lua)) return refuse_name(lua);
   lua_getfield(lua, 1, "redis");
   return 1;
 }
@@ -63,12 +60,9 @@ const char* registry_key(Globals globals) {
 // The same for the table `redis` of a library that is loading, except for Valkey's constants.
 int refuse_name_but_valkey_constants(lua_State* lua) {
   const std::string_view name = lua_type(lua, 2) == LUA_TSTRING ? string_at(lua, 2) : "";
-  if (name != "SERVER_NAME" && name != "VALKEY_VERSION" && name != "VALKEY_VERSION_NUM") {
-    return refuse_name(lua);
-  }
-  if (!may_use_valkey_names(lua)) {
-    return luaL_error(lua, "'redis.%s' needs ram 0.4 on all nodes", lua_tostring(lua, 2));
-  }
+  const bool is_valkey_constant =
+      name == "SERVER_NAME" || name == "VALKEY_VERSION" || name == "VALKEY_VERSION_NUM";
+  if (!is_valkey_constant || !may_use_valkey_names(lua)) return refuse_name(lua);
   lua_getfield(lua, LUA_REGISTRYINDEX, registry_key(Globals::kForRunning));
   lua_getfield(lua, -1, "redis");
   lua_getfield(lua, -1, lua_tostring(lua, 2));

@@ -86,28 +86,28 @@ TEST(EmbeddedServerDeathTest, ACallbackMayExitWhileItIsGlobal) {
   EXPECT_EXIT(run(), testing::ExitedWithCode(7), "");
 }
 
-TEST(EmbeddedServer, StopsAfterItFoundDataOfANewerLevel) {
+TEST(EmbeddedServer, StopsAfterItsNodeHasFailed) {
+  std::promise<Status> told;
+  std::future<Status> failure = told.get_future();
   ServerOptions options = on_free_ports();
   options.data_dir = testing::TempDir() + "ram-server-XXXXXX";
   ASSERT_NE(mkdtemp(options.data_dir.data()), nullptr);
-  const auto newer = Server::start(options);
-  ASSERT_TRUE(newer.ok());
-  ASSERT_TRUE((*newer)->node().wait_until_ok(30s).ok());
-  ASSERT_TRUE((*newer)->node().save().ok());
-  ASSERT_TRUE((*newer)->stop().ok());
-
-  std::promise<Status> told;
-  std::future<Status> failure = told.get_future();
-  options.hold_level = 2;
   options.on_failure = [&told](const Status& why) { told.set_value(why); };
-  const auto older = Server::start(options);
-  ASSERT_TRUE(older.ok()) << older.status().message();
+  const auto started = Server::start(options);
+  ASSERT_TRUE(started.ok());
+  Node& node = (*started)->node();
+  ASSERT_TRUE(node.wait_until_ok(30s).ok());
+  ASSERT_TRUE(node.table("t").put("k", "v").ok());
+
+  std::error_code raced;  // with the node, which may be creating a file
+  do {
+    std::filesystem::remove_all(options.data_dir, raced);
+  } while (raced == std::errc::directory_not_empty);
+  EXPECT_EQ(node.save().code(), Code::kUnavailable);
   ASSERT_EQ(failure.wait_for(30s), std::future_status::ready);
-  EXPECT_EQ(failure.get().code(), Code::kInvalid);
-  const Status stopped = (*older)->stop();
+  const Status stopped = (*started)->stop();
   EXPECT_EQ(stopped.code(), Code::kUnavailable);
-  EXPECT_THAT(stopped.message(), testing::HasSubstr("newer version"));
-  std::filesystem::remove_all(options.data_dir);
+  EXPECT_THAT(stopped.message(), testing::HasSubstr(failure.get().message()));
 }
 
 TEST(EmbeddedServer, AChildOfForkCanDestroyIt) {

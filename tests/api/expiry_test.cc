@@ -254,25 +254,6 @@ TEST_F(EndsTest, AMomentKnowsWhenAKeyEnds) {
   EXPECT_GT(ending->left, 50min);
 }
 
-// No key gets a TTL while an older member could not read it. The older operations still work.
-TEST(Ends, AClusterOfAnOlderLevelRefusesThemAndGoesOn) {
-  NodeOptions options;
-  options.cluster_listen = "127.0.0.1:0";
-  options.hold_level = 0;
-  auto node = expect_ok(Node::start(options));
-  ASSERT_NE(node, nullptr);
-  ASSERT_TRUE(node->wait_until_ok(kPatience).ok());
-  Table table = node->table("t");
-  const std::string why = "needs ram 0.2 on all nodes";
-  expect_invalid(table.put("k", "v", kAnHour).status(), why);
-  expect_invalid(node->commit(Batch().put("t", "k", "v").expire("t", "k", 1h)).status(), why);
-  EXPECT_FALSE(expect_ok(table.contains("k")));
-  expect_ok(table.put("k", "v", {.time_to_live = kForever}));
-  EXPECT_EQ(expect_ok(table.update("k", "", same)), "v");
-  expect_invalid(table.expire("k", 1h).status(), why);
-  EXPECT_EQ(expect_ok(table.time_to_live("k")), kForever);
-}
-
 TEST(Deadlines, ATtlThatIsWrittenBackChangesNothing) {
   TestCluster cluster(3);
   for (size_t at = 0; at < cluster.size(); ++at) {
@@ -359,7 +340,6 @@ TEST(Until, IsRoundedUpAndNeverWraps) {
   EXPECT_EQ(wall.time(), 2ms);
 }
 
-// Programs written for version 0.1 initialize the options in these ways.
 TEST(WriteOptions, MayBeWrittenInEveryWay) {
   EXPECT_EQ(WriteOptions{5s}.timeout, 5s);
   EXPECT_EQ(WriteOptions{.timeout = 5s}.time_to_live, std::nullopt);

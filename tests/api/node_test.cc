@@ -297,6 +297,20 @@ TEST(NodeStart, ANodeThatIsAloneOfItsListSaysWhomItWaitsFor) {
   EXPECT_THAT(waited.message(), HasSubstr(other));
   EXPECT_EQ((*node)->table("t").put("a", "1").status().code(), Code::kJoining);
   EXPECT_EQ((*node)->table("t").get("a").status().code(), Code::kJoining);
+
+  // Its store has no format level yet, but a transaction can be built.
+  Batch batch;
+  {
+    Attempt attempt = (*node)->attempt();
+    EXPECT_FALSE(attempt.get("t", "a"));
+    attempt.put("t", "a", std::string(100'000, 'v'), std::chrono::hours(1));
+    EXPECT_TRUE(attempt.apply(Batch().hash("t", "h").set("f", "v")).ok());
+    EXPECT_EQ(attempt.size("t"), 2U);
+    CallTime time;
+    EXPECT_FALSE(attempt.prepare(time));
+    batch = attempt.batch();
+  }
+  EXPECT_EQ((*node)->commit(std::move(batch)).status().code(), Code::kJoining);
 }
 
 }  // namespace

@@ -147,13 +147,6 @@ class OneNode(unittest.TestCase):
 
 
 class Alone(OneNode):
-    def test_they_need_level_3(self):
-        self.start("--hold-level", "2")
-        raw = self.enterContext(Raw(self.node.client_port))
-        self.assertIn(b"level", raw.ask("HSETEX", "h", "EX", 9, *pairs("f")))
-        self.assertEqual(run_lines(self.client, "HINCRBYFLOAT h f 1; HTTL h FIELDS 1 f"),
-                         [b"1", [-1]])
-
     def test_a_hash_is_not_evicted_for_the_ttl_of_a_field(self):
         self.start("--max-memory", "2MiB", "--when-full", "expire-first")
         self.client.call("HSETEX", "h", "EX", 1000, *pairs("f"))

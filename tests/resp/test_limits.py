@@ -222,12 +222,6 @@ class ApproximateTrimming(OneNode):
                 self.assertEqual(self.raw.ask(*wrap(("XTRIM", "s", *words))), b":%d\r\n" % removed)
             self.assertEqual(self.raw.ask("XLEN", "s"), b":30\r\n")
 
-    def test_below_level_4_it_rounds_to_hundreds_as_older_nodes_do(self):
-        with nodes.Nodes() as others:
-            node, = others.cluster(1, ("--hold-level", "3"))
-            with support.Raw(node.client_port) as raw:
-                self.assertEqual(self.longest(raw, 5_000, WAYS_TO_TRIM["MAXLEN"]), 104)
-
 
 class Tables(OneNode):
     def test_at_the_limit_ram_still_has_its_own_tables_and_a_dump_restores_whole(self):

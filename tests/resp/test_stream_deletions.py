@@ -85,17 +85,6 @@ class Deletions(unittest.TestCase):
         self.assertEqual(self.ask("XACKDEL s g IDS 1 1"), [1])
         self.assertEqual(self.ask("XTRIM s MAXLEN 0 DELREF"), 3)
 
-    def test_below_level_3_nothing_is_applied(self):
-        (node,) = self.enterContext(nodes.Nodes()).cluster(1, ("--hold-level", "2"))
-        node.ask(*"XADD s KEEPREF MAXLEN 5 1 f v".split())
-        node.ask(*"XGROUP CREATE s g 0".split())
-        with support.Raw(node.client_port) as raw:
-            for line in ("XDELEX s IDS 1 1", "XNACK s g FAIL IDS 1 1 FORCE",
-                         "XADD s DELREF MAXLEN 0 2 f v"):
-                for head in ((), ("EVAL", "return redis.call(unpack(ARGV))", 0)):
-                    self.assertRegex(raw.ask(*head, *line.split()), b"^-.* on all nodes")
-        self.assertEqual(node.ask("XLEN", "s"), 1)
-
     def test_options_that_ram_lacks_have_a_reason(self):
         with support.Raw(self.node.client_port) as raw:
             for line in ("XADD s IDMP p i * f v", "XADD s IDMPAUTO p * f v",

@@ -11,10 +11,8 @@
 #include "base/ascii.h"
 #include "base/eviction_policy.h"
 #include "base/glob.h"
-#include "base/level.h"
 #include "base/limits.h"
 #include "base/redis_size.h"
-#include "ram/detail.h"
 #include "resp/admin/encoding_settings.h"
 #include "resp/admin/server_info.h"
 #include "resp/protocol/numbers.h"
@@ -268,7 +266,7 @@ std::string why_invalid_memory_limit(std::optional<uint64_t> bytes) {
 }
 
 // Returns why the policy cannot be set; empty if it can.
-std::string choose_policy(const Front& front, std::string_view name, SharedSettings& shared) {
+std::string choose_policy(std::string_view name, SharedSettings& shared) {
   const std::optional<size_t> policy = find_eviction_policy(name);
   if (!policy) {
     if (is_word(name, "allkeys-random") || is_word(name, "volatile-random")) {
@@ -278,12 +276,7 @@ std::string choose_policy(const Front& front, std::string_view name, SharedSetti
     for (const std::string_view each : kRedisEvictionPolicies) why.append(each).append(", ");
     return why.substr(0, why.size() - 2);
   }
-  if (Level{Detail::level(front.node().moment())} >= kLevelThree) {
-    shared.policy = kRedisEvictionPolicies.at(*policy);
-  } else if (kRedisEvictionPolicies.at(*policy) != policy_of(front)) {
-    return "changing the eviction policy needs ram 0.4 on all nodes; finish the upgrade, or start "
-           "the nodes again with --when-full";
-  }
+  shared.policy = kRedisEvictionPolicies.at(*policy);
   return {};
 }
 
@@ -382,7 +375,7 @@ void config_set(ControlCall& call, Reply& reply) {
       continue;
     }
     if (option == kPolicyOption) {
-      const std::string why = choose_policy(call.front(), value, shared);
+      const std::string why = choose_policy(value, shared);
       if (!why.empty()) return refuse(reply, typed, why);
       continue;
     }

@@ -443,7 +443,7 @@ constexpr Metric kMetrics[] = {
      .help = "How often this node, as the leader, has found that the clock of a member stood "
              "still. Its log names the member.",
      .of_node = field<&NodeStatus::clock_stalls>},
-    {.name = "level", .help = "The format level: 0 for ram 0.1, up to 5 for ram 0.6 to 0.9.",
+    {.name = "level", .help = "The format level of this node's data.",
      .of_node = field<&NodeStatus::level>},
     {.name = "level_waits_for", .measure = Measure::kText,
      .help = "What holds the format level back; empty: nothing.",

@@ -395,11 +395,10 @@ class PipelinedPops final : public PopGroup {
     }
     const View view = moment.peek(table_, key);
     keys.emplace_back(key);
-    sources_.push_back(
-        {.left = view.kind() == kind ? view.size() : 0,
-         .is_other_kind = view.exists() && view.kind() != kind,
-         .has_guarded_pops = !view.has_ttl() && Level{Detail::level(moment)} >= kLevelThree,
-         .hash = hash});
+    sources_.push_back({.left = view.kind() == kind ? view.size() : 0,
+                        .is_other_kind = view.exists() && view.kind() != kind,
+                        .has_guarded_pops = !view.has_ttl(),
+                        .hash = hash});
     return index;
   }
 

@@ -11,8 +11,6 @@
 #include <utility>
 #include <vector>
 
-#include "base/level.h"
-#include "ram/detail.h"
 #include "resp/blocking/block_on_keys.h"
 #include "resp/data/stream_reads.h"
 #include "resp/data/streams.h"
@@ -194,7 +192,7 @@ class WaitingGroupRead final : public BlockingCommand {
     is_blocked_ |= !fails;
     // A call that is queued behind other waiters has sent no read yet. It must show that its
     // consumer is alive, but must not take their entries.
-    only_checks_in_ = !fails && !has_checked_in_ && Level{Detail::level(moment)} >= kLevelThree;
+    only_checks_in_ = !fails && !has_checked_in_;
     return fails || only_checks_in_;
   }
 

@@ -7,7 +7,6 @@
 
 #include "api/server_port.h"
 #include "base/ascii.h"
-#include "base/level.h"
 #include "base/limits.h"
 #include "ram/detail.h"
 #include "resp/data/bits.h"
@@ -184,8 +183,7 @@ bool is_cheaper_to_repeat(const UpdateCall& call, uint64_t size, size_t sources)
   constexpr size_t kSourcesMax = 8;
   const uint64_t work = size + sources * value::work_of_combining(size);
   return size >= kLargeValueBytes && sources <= kSourcesMax && !call.is_nested &&
-         !call.is_in_multi && work_of_edits(call.attempt) + work <= kTransactionBytesMax / 4 &&
-         Level{Detail::level(call.attempt)} >= kLevelThree;
+         !call.is_in_multi && work_of_edits(call.attempt) + work <= kTransactionBytesMax / 4;
 }
 
 Batch combine_in_log(const UpdateCall& call, const std::vector<Source>& sources, uint64_t size) {

@@ -1,6 +1,5 @@
 #include "resp/data/edits.h"
 
-#include <optional>
 #include <utility>
 
 #include "base/limits.h"
@@ -28,12 +27,7 @@ void call_it(WriteCall& call, std::string_view event) {
 void set_value(UpdateCall& call, std::string_view key, std::string_view value,
                std::string_view event) {
   call_it(call, event);
-  const std::optional<Found> found = call.attempt.get(call.table, key);
-  Batch& step = Detail::begin_step(call.attempt);
-  // Members of version 0.1 lack the operation that keeps a TTL. Their keys have no TTLs either, so
-  // it is used only for a key that has one.
-  found && found->ends ? step.put_keeping_end(call.table, key, value)
-                       : step.put(call.table, key, value);
+  Detail::begin_step(call.attempt).put_keeping_end(call.table, key, value);
   if (BatchResult* result = nullptr; Detail::apply_step(call.attempt, result).ok()) return;
   // The attempt is full. This put does not fit either, which makes the whole transaction fail.
   call.attempt.put(call.table, key, value);

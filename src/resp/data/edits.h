@@ -17,6 +17,7 @@ void call_it(UpdateCall& call, std::string_view event);
 void call_it(WriteCall& call, std::string_view event);
 
 // Sets `key` to `value` and reports the edit as `event`. An existing key keeps its TTL.
+// Like SET, it replaces a value of any kind, so read the key first.
 void set_value(UpdateCall& call, std::string_view key, std::string_view value,
                std::string_view event);
 

@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "base/check.h"
-#include "base/level.h"
 #include "base/limits.h"
 #include "ram/detail.h"
 #include "resp/registry/key_words.h"
@@ -27,10 +26,6 @@ Batch& add_capture(Batch& batch, std::string_view table, std::string_view key, u
   return Detail::add(batch, {.kind = value::kCapture, .flags = flags, .table = table, .key = key});
 }
 
-bool has_kinds(const Node& node) {
-  return Level{Detail::level(node.moment())} >= kLevelTwo;
-}
-
 // For these reads the cheaper operation `get` is enough. It fails if the key holds a collection.
 // Reads of a part or of the length are excluded, because `get` copies a paged string.
 bool reads_one_string(const Deferred& read) {
@@ -41,8 +36,6 @@ bool reads_one_string(const Deferred& read) {
 }
 
 // Returns false if a tree was captured, but this node received a snapshot instead of the log entry.
-// Also returns false if the format level rose after capture() chose `get`, and `get` found a
-// collection.
 bool is_readable(const BatchResult& step) {
   return step.outcome == Outcome::kApplied &&
          std::ranges::all_of(step.answers, [](const Answer& answer) {
@@ -87,8 +80,7 @@ bool is_worth_capturing(const Deferred& read, const Node& node, size_t commands)
   }
   const bool may_read_hash = command.group == Group::kHash || command.group == Group::kGeneric;
   if (may_read_hash && has_many_due_fields(read, node)) return false;
-  const bool copies_for_kind = command.capture == Capture::kKind && !has_kinds(node);
-  if (command.capture != Capture::kSmallValue && !copies_for_kind) return true;
+  if (command.capture != Capture::kSmallValue) return true;
   const Moment now = node.moment();
   size_t bytes = 0;
   for_each_key(command, read.words(), [&](std::string_view key) {
@@ -98,9 +90,9 @@ bool is_worth_capturing(const Deferred& read, const Node& node, size_t commands)
   return bytes <= kSmallCaptureBytesMax;
 }
 
-void capture(const Deferred& read, const Node& node, Batch& batch) {
+void capture(const Deferred& read, Batch& batch) {
   // `get` answers like the capture of a string.
-  const bool is_get = reads_one_string(read) || !has_kinds(node);
+  const bool is_get = reads_one_string(read);
   for_each_key(read.command(), read.words(), [&](std::string_view key) {
     switch (read.command().capture) {
       case Capture::kValue:

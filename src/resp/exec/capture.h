@@ -27,7 +27,7 @@ bool is_worth_capturing(const Deferred& read, const Node& node, size_t commands)
 bool may_capture_tree(const Deferred& read);
 
 // Adds an operation for each key to the current step of `batch`.
-void capture(const Deferred& read, const Node& node, Batch& batch);
+void capture(const Deferred& read, Batch& batch);
 
 // Runs the handler on the result of that step. Returns false after a slice of a long read; call it
 // again with the same `progress`. The reply is `reply`, followed by the pieces of `progress`.

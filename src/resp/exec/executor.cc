@@ -194,7 +194,7 @@ bool Executor::try_logged(uint64_t* list_growth) {
     const size_t step = batch.steps();
     batch.step();
     if (one.command().is<ReadHandler>()) {
-      capture(one, *context_.node, batch);
+      capture(one, batch);
       steps_.push_back({.command = i, .step = step, .answer = nullptr});
       continue;
     }

@@ -7,8 +7,6 @@
 #include "base/ascii.h"
 #include "base/check.h"
 #include "base/glob.h"
-#include "base/level.h"
-#include "ram/detail.h"
 #include "resp/exec/function_store.h"
 #include "resp/rdb/payload.h"
 
@@ -60,11 +58,6 @@ bool install(FunctionCall& call, const FunctionLibraries& incoming, Policy polic
     }
   }
   if (has_failed(check_libraries(result), reply)) return false;
-  // A node of 0.2.0 could store libraries, but would neither list, flush nor dump them.
-  if (!incoming.empty() && Level{Detail::level(call.attempt)} < kLevelTwo) {
-    reply.error("ERR needs ram 0.3 on all nodes; `ram status` shows what the upgrade waits for");
-    return false;
-  }
   for (const auto& [name, library] : stored) {
     if (policy != Policy::kFlush && !incoming.contains(name)) continue;
     erase_library(call.attempt, name, library);

@@ -7,9 +7,7 @@
 #include <utility>
 
 #include "base/ascii.h"
-#include "base/level.h"
 #include "base/limits.h"
-#include "ram/detail.h"
 #include "resp/exec/attempt_run.h"
 #include "resp/exec/function_commands.h"
 #include "resp/exec/function_store.h"
@@ -457,8 +455,7 @@ ScriptCommands::End ScriptCommands::manage_functions(ScriptJob& job, const Defer
                           .host = host_,
                           .deadline = run_end(job),
                           .stop = &stop_,
-                          .library = source,
-                          .may_use_server = Level{Detail::level(*attempt_)} >= kLevelThree};
+                          .library = source};
     script::Ending ending = interpreter_.load(run, functions, reply);
     if (stop_.exchange(true)) ending = script::Ending::kStopped;
     if (ending != script::Ending::kDone && ending != script::Ending::kFailed) {

@@ -112,7 +112,8 @@ bool Transaction::renew(const Moment& moment, uint64_t followed_to) {
 void Transaction::guard(Batch& batch) const {
   for (const auto& [name, watch] : watches) {
     const auto& [of, key] = name;
-    // For a key that exists, use the condition that older members understand too.
+    // Both conditions mean the same for a key that exists. But a node can predict the outcome of
+    // the first when it checks that the write fits into memory.
     watch.exists ? batch.if_revision(of, key, watch.change)
                  : batch.if_unchanged(of, key, watch.change);
   }

@@ -268,17 +268,16 @@ TEST_F(Transactions, FailAsAWholeWhenTheNodeDoes) {
   EXPECT_EQ(ask("GET a"), "$-1\r\n");
 }
 
-// Members of version 0.1 cannot decode steps.
-TEST_F(Transactions, DoWithoutStepsWhereTheLogHasNone) {
+TEST_F(Transactions, RunAsAnAttemptIfTheirStepsAreInvalid) {
   connect();
   int refused = 0;
   fake_node().write_status = [&refused] {
-    return ++refused == 1 ? Status::invalid("needs ram 0.2 on all nodes; n2 runs 0.1.0") : Status();
+    return ++refused == 1 ? Status::invalid("too large") : Status();
   };
   EXPECT_EQ(run("SET a 1\r\nINCR a\r\nGET a\r\n"), "*3\r\n+OK\r\n:2\r\n$1\r\n2\r\n");
   refused = 0;
-  fake_node().write_status = [] { return Status::invalid("needs ram 0.2 on all nodes"); };
-  EXPECT_EQ(run("SET a 1 EX 5\r\n"), "-ERR needs ram 0.2 on all nodes\r\n");
+  fake_node().write_status = [] { return Status::invalid("too large"); };
+  EXPECT_EQ(run("SET a 1 EX 5\r\n"), "-ERR too large\r\n");
 }
 
 // ---- commands that run as optimistic transactions ----

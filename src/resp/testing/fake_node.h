@@ -60,7 +60,7 @@ class FakeNode {
   std::function<Status()> write_status;
   std::function<Status()> fence_status;
   std::function<Status()> look_status;
-  // Answers each request for a reservation, at once. Without it they are refused, as below level 2.
+  // Answers each request for a reservation, at once. Without it they are kUnavailable.
   std::function<Status()> reservation_status;
   std::atomic<bool> is_reserved = false;  // from the grant until its commit has been applied
   NodeStatus status;
