@@ -43,10 +43,6 @@ struct ScriptTries {
   Duration slice;  // a job that takes longer counts as slow
   ScriptPool pool = ScriptPool::kWriting;
   OffCpuTime off_cpu_time = nullptr;  // does not count against a slice; null: all time counts
-  // Whether the transaction may include bookkeeping writes that the client did not ask for, which
-  // older members do not understand; and whether the last attempt included any.
-  bool may_add = true;
-  bool has_added = false;
   CallTime time = {};
   // Why the last request for a reservation was refused; empty if it was not.
   std::string why_not_reserved = {};
@@ -129,7 +125,7 @@ class ScriptCommands {
   void flush(Words how, Reply& reply);
   // Null if the script is unknown.
   ScriptSources::Known find(std::string_view sha);
-  // Caches the script for all nodes, unless it is too large.
+  // Caches the script for all nodes, unless it is too large for the cache or the transaction.
   void keep(const script::Program& program, ScriptJob& job);
   std::string why_ended(script::Ending ending, const ScriptJob& job,
                         const script::Program& program) const;

@@ -1,7 +1,6 @@
 #include "resp/exec/script_reservations.h"
 
 #include <algorithm>
-#include <chrono>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -20,8 +19,6 @@ namespace {
 constexpr uint32_t kGroupsInAdvance = 8;
 // After this many groups, one runs optimistically even if there is contention.
 constexpr uint32_t kGroupsBetweenProbes = 64;
-// A cluster that grants no reservations is not asked again for this long.
-constexpr Duration kUnavailableFor = std::chrono::milliseconds(100);
 
 bool has_conflicted(std::span<const ScriptJob> jobs) {
   return std::ranges::any_of(jobs, &ScriptJob::had_conflict);
@@ -52,7 +49,6 @@ Duration slow_request_timeout(const ScriptJob& job, Duration run_time, Duration 
 bool ScriptReservations::is_needed(std::span<const ScriptJob> jobs, const ScriptTries& tries,
                                    Duration patience) const {
   if (jobs.empty() || held_) return false;
-  if (unavailable_until_ && clock_.now() < *unavailable_until_) return false;
   if (tries.pool == ScriptPool::kContended) return asks_in_advance() || has_conflicted(jobs);
   return tries.pool == ScriptPool::kSlow &&
          policy_.after_pause({.left = patience}) == RetryPolicy::Step::kReserve;
@@ -74,8 +70,6 @@ bool ScriptReservations::reserve(std::span<const ScriptJob> jobs, ScriptTries& t
                        {.run_time = policy_.run_time(), .conflicts = conflicts, .timeout = timeout},
                        answer.callback());
   Result<Reservation> reserved = answer.wait(kStall, on_stall);
-  const bool is_unavailable = reserved.status().code() == Code::kUnavailable;
-  unavailable_until_.reset();
   tries.why_not_reserved.clear();
   if (asks_in_advance()) {
     --groups_in_advance_;
@@ -87,9 +81,7 @@ bool ScriptReservations::reserve(std::span<const ScriptJob> jobs, ScriptTries& t
       groups_in_advance_ = kGroupsInAdvance;
       groups_until_probe_ = kGroupsBetweenProbes;
     }
-  } else if (is_unavailable) {
-    unavailable_until_ = clock_.now() + kUnavailableFor;
-  } else {
+  } else if (reserved.status().code() != Code::kUnavailable) {
     tries.why_not_reserved = reserved.status().message();
   }
   if (held_ || reserved.status().code() == Code::kOverloaded) return true;
@@ -98,12 +90,7 @@ bool ScriptReservations::reserve(std::span<const ScriptJob> jobs, ScriptTries& t
   return false;
 }
 
-void ScriptReservations::before_run(const ScriptTries& tries) {
-  if (tries.pool != ScriptPool::kReading && !held_) turns_.give_way();
-}
-
-void ScriptReservations::before_commit(Attempt& attempt, ScriptTries& tries) const {
-  if (tries.may_add) tries.has_added |= turns_.take(attempt);
+void ScriptReservations::before_commit(Attempt& attempt, const ScriptTries& tries) const {
   // No other client writes during a reservation, so one table guard can replace the key guards, of
   // which a slow job may have a million. If the job has already failed in a reservation, key guards
   // are more likely to succeed.
@@ -111,10 +98,6 @@ void ScriptReservations::before_commit(Attempt& attempt, ScriptTries& tries) con
       policy_.conflicts() <= kConflictsBeforeReservation) {
     Detail::guard_unchanged_tables(attempt, attempt.revision());
   }
-}
-
-void ScriptReservations::on_conflict() {
-  if (unavailable_until_) turns_.on_conflict_count(policy_.conflicts());
 }
 
 void ScriptReservations::on_run(std::span<const ScriptJob> jobs, const Attempt& attempt) {
@@ -149,10 +132,7 @@ Result<BatchResult> ScriptReservations::commit(Batch batch, Duration timeout, On
 }
 
 void ScriptReservations::on_commit(const Result<BatchResult>& done, bool was_reserved) {
-  if (done.ok() && done->outcome == ram::Outcome::kApplied) {
-    turns_.on_done();
-    was_uncontended_ = !was_reserved;
-  }
+  if (done.ok() && done->outcome == ram::Outcome::kApplied) was_uncontended_ = !was_reserved;
   if (done.ok()) last_revision_ = std::max(last_revision_, done->revision);
 }
 

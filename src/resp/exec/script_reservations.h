@@ -6,8 +6,6 @@
 //   now and then a group tries without one.
 // - The writing pool never asks, so unrelated scripts do not queue for reservations.
 //
-// A cluster below level 2 grants none. Workers then take turns instead (script_turns.h).
-//
 // Use it only on the thread of one worker. It blocks while it waits for the node.
 #pragma once
 
@@ -24,15 +22,13 @@
 #include "resp/exec/await.h"
 #include "resp/exec/script_commands.h"
 #include "resp/exec/script_job.h"
-#include "resp/exec/script_turns.h"
 
 namespace ram::resp {
 
 class ScriptReservations {
  public:
-  // The references outlive this. `name` must be unique in the cluster.
-  ScriptReservations(Node& node, const Clock& clock, const RetryPolicy& policy, uint64_t name)
-      : node_(node), clock_(clock), policy_(policy), turns_(node, clock, name) {}
+  // The references outlive this.
+  ScriptReservations(Node& node, const RetryPolicy& policy) : node_(node), policy_(policy) {}
 
   // Waits for a reservation if `jobs` need one. If it is refused, `tries` gets the reason. Returns
   // whether it has waited for the reservations of others, or has got one. `on_stall` may invalidate
@@ -40,11 +36,9 @@ class ScriptReservations {
   bool reserve(std::span<const ScriptJob> jobs, ScriptTries& tries, Duration patience,
                OnStall on_stall);
   void release() { held_.reset(); }
-  // Call these around each attempt. The third may add a write to it.
-  void before_run(const ScriptTries& tries);
+  // Call these after each attempt. The second may replace its guards.
   void on_run(std::span<const ScriptJob> jobs, const Attempt& attempt);
-  void before_commit(Attempt& attempt, ScriptTries& tries) const;
-  void on_conflict();
+  void before_commit(Attempt& attempt, const ScriptTries& tries) const;
 
   // As Reservation::run(), if there is one.
   void run(const std::function<void()>& function) const {
@@ -64,15 +58,12 @@ class ScriptReservations {
                  Duration patience) const;
 
   Node& node_;
-  const Clock& clock_;
   const RetryPolicy& policy_;
-  ScriptTurns turns_;
   std::optional<Reservation> held_;
   uint64_t last_revision_ = 0;  // of this worker's commits
   uint32_t groups_in_advance_ = 0;
   uint32_t groups_until_probe_ = 0;  // never less than groups_in_advance_
   bool was_uncontended_ = false;     // the last group has committed without a reservation
-  std::optional<Instant> unavailable_until_;
 };
 
 }  // namespace ram::resp

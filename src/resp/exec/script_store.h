@@ -4,8 +4,8 @@
 // their own, and the oldest are evicted. The cost of adding a script does not depend on how many
 // there are.
 //
-// Nodes of version 0.2.0 know only the table of loaded scripts. They add to it without updating its
-// usage row, and their SCRIPT FLUSH leaves the cache. Both cases are detected here.
+// Stored data can have rows of version 0.2.0, which loaded scripts without updating the usage row,
+// and whose SCRIPT FLUSH left the cache. Both cases are detected here.
 //
 // Call these on the thread of the moment or attempt.
 #pragma once
@@ -33,7 +33,8 @@ std::optional<std::string_view> stored_script(const Moment& moment, std::string_
 bool load_script(Attempt& attempt, std::string_view sha, std::string_view source);
 
 // Evicts as many cached scripts as needed to stay within a sixteenth of `memory_limit`; 0 means no
-// limit. False: this script alone is larger, and nothing was done. Requires: it is not stored.
+// limit. False: nothing was done, because this script alone is larger, or might not fit into the
+// transaction. Requires: it is not stored.
 bool cache_script(Attempt& attempt, std::string_view sha, std::string_view source,
                   size_t memory_limit);
 

@@ -114,7 +114,7 @@ ScriptWorker::ScriptWorker(Node& node, const Clock& clock, Log& log, ScriptSourc
       off_cpu_time_(off_cpu_time),
       group_(clock, log, sources, std::move(pass_on)),
       policy_({.seed = seed_of(this, clock), .needs_reservation = needs_reservation}),
-      reservations_(node, clock, policy_, seed_of(this, clock)) {}
+      reservations_(node, policy_) {}
 
 ScriptWorker::Jobs ScriptWorker::work(Jobs jobs, Duration slice, ScriptPool pool,
                                       const TakeMore& take_more) {
@@ -190,8 +190,6 @@ ScriptWorker::Jobs ScriptWorker::work(Jobs jobs, Duration slice, ScriptPool pool
 // here: each job has its own deadline, which drop_late() enforces.
 RetryPolicy::Step ScriptWorker::run(Jobs& jobs, std::optional<Batch>& batch, ScriptTries& tries,
                                     Jobs& later) {
-  reservations_.before_run(tries);
-  tries.has_added = false;
   const Instant began = clock_.now();
   Attempt attempt = node_.attempt();
   if (tries.pool != ScriptPool::kReading) Detail::expect_edits(attempt, count_commands(jobs));
@@ -304,8 +302,7 @@ void ScriptWorker::sort_out(Jobs& jobs, ScriptTries& tries, Jobs& later) {
     if (done.ok() && done->outcome == ram::Outcome::kApplied) {
       alone[0].answer();
     } else if (done.ok() || done.status().code() == Code::kInvalid) {
-      // The batch may be invalid only because of added bookkeeping writes. The next pool finds that
-      // out too.
+      // The batch may be invalid only because its snapshot was stale. The next pool finds that out.
       give_up(alone[0]);
     } else {
       handle_failed_commit(alone, done.status(), tries, later);
@@ -347,10 +344,6 @@ bool ScriptWorker::take_effect(Jobs& jobs, Batch&& batch, ScriptTries& tries, Jo
   if (!answers) ended = clock_.now();
   const Duration round_trip = ended - sent;
   if (!done.ok()) {
-    if (tries.has_added && done.status().code() == Code::kInvalid) {
-      tries.may_add = false;
-      return false;
-    }
     // The log has not checked the guards, and a current snapshot may give a valid batch.
     if (done.status().code() == Code::kInvalid && !policy_.is_fresh()) return !fence(jobs, tries);
     handle_failed_commit(jobs, done.status(), tries, later);
@@ -380,7 +373,6 @@ bool ScriptWorker::take_effect(Jobs& jobs, Batch&& batch, ScriptTries& tries, Jo
   if (policy_.on_conflict(round_trip, {patience, patience}) == Step::kPause) {
     std::this_thread::sleep_for(policy_.pause());  // tidy: sleep: others get ahead
   }
-  reservations_.on_conflict();
   return false;
 }
 

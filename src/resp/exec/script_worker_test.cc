@@ -475,6 +475,19 @@ TEST_F(ScriptWorking, WhatSomebodyAskedForByNameIsLoaded) {
   EXPECT_EQ(replies_.back(), "*2\r\n:0\r\n:0\r\n");
 }
 
+TEST_F(ScriptWorking, AScriptIsNotCachedIfThatWouldOverfillItsTransaction) {
+  // It writes 31 MiB, and its source has another two.
+  const std::string source =
+      "local v = string.rep('v', 2^20) for i = 1, 31 do redis.call('SET', i, v) end return 1 --" +
+      std::string(size_t{2} << 20, '-');
+  add({"EVALSHA", script::sha1_of(source), "0"});
+  work();
+  add({"EVAL", source, "0"}, std::chrono::minutes(1));
+  work(std::chrono::hours(1), ScriptPool::kSlow);
+  EXPECT_EQ(replies_.back(), ":1\r\n");
+  EXPECT_EQ(value("31").size(), size_t{1} << 20);
+}
+
 TEST_F(ScriptWorking, EachJobOfAGroupRunsItsOwnScript) {
   const std::string one = script::sha1_of("return 1");
   add({"EVAL", "return 1", "0"});
