@@ -65,15 +65,21 @@ class Dumps(OneNode):
         self.node.ask("FLUSHALL")
         return dump
 
-    def test_each_level_writes_its_format(self):
+    def test_a_loaded_dump_is_written_again_with_its_revision(self):
         def commands(data):  # the head has the time, and the order of keys is arbitrary
             return sorted(re.sub(rb" of \S+Z|\$\d+\r\n(?=ram dump)|(?<=crc64: )\d+", b"", data)
                           .split(b"\r\n*"))
-        # From level 5 on, a dump also has its revision.
-        self.node = self.start("four", "--hold-level", "4")
+
+        def without_revision(data):  # as in the golden dumps
+            data, found = re.subn(rb"\*2\r\n\$4\r\nECHO\r\n\$\d+\r\nram dump at revision \d+\r\n",
+                                  b"", data)
+            self.assertEqual(found, 1)
+            return re.sub(rb"(?<=commands: )\d+", lambda count: b"%d" % (int(count[0]) - 1), data)
+
         self.ram("load", "--users", GOLDEN / "dump-3.ram")
         dump = self.ram("dump")
-        self.assertEqual(commands(dump), commands((GOLDEN / "dump-3.ram").read_bytes()))
+        self.assertEqual(commands(without_revision(dump)),
+                         commands((GOLDEN / "dump-3.ram").read_bytes()))
         checksum = 0
         for byte in dump[:dump.rindex(b"*2")]:
             checksum ^= byte
@@ -81,17 +87,10 @@ class Dumps(OneNode):
                 checksum = checksum >> 1 ^ (0x95ac9329ac4bc9b5 if checksum & 1 else 0)
         self.assertTrue(dump.endswith(b", crc64: %d\r\n" % checksum))
 
-        self.node = self.start("additions", "--hold-level", "4")
+        self.node = self.start("additions")
         self.ram("load", GOLDEN / "dump-3-additions.ram")
-        self.assertEqual(commands(self.ram("dump")),
+        self.assertEqual(commands(without_revision(self.ram("dump"))),
                          commands((GOLDEN / "dump-3-additions.ram").read_bytes()))
-
-        self.node = self.start("held", "--hold-level", "2")
-        self.node.ask("SADD", "s", "1")
-        self.node.ask("SREM", "s", "1")
-        self.assertRegex(self.dump_of("v" * 300_000), rb"(?s)ram dump 1 of .*keys: 1\r\n$")
-        self.ram("load", "--users", GOLDEN / "dump-3.ram")
-        self.assertEqual(commands(self.ram("dump")), commands((GOLDEN / "dump-2.ram").read_bytes()))
 
     def test_a_changed_value_is_loaded_only_on_request(self):
         changed = self.dump_of("green").replace(b"green", b"greem")
@@ -102,11 +101,14 @@ class Dumps(OneNode):
         self.assertIn("checksum", self.ram("load", "-", piped=changed, code=1))
 
     def test_a_changed_size_is_refused_without_a_checksum_too(self):
-        self.node = self.start("held", "--hold-level", "2")
-        for data in (with_line_ends(self.dump_of("hello\n"), b"\r\n"),
-                     with_line_ends(self.dump_of("two\nlines\n"), b"\r\n"),
-                     self.dump_of("green").replace(b"green", b"blue"),
-                     self.dump_of("Zürich").decode().encode("cp1252")):
+        def dump_of(value):
+            return (encode("ECHO", "ram dump 1 of 2026-12-21T09:15:03.123Z") + encode("SELECT", 0) +
+                    encode("SET", "k", value) + encode("ECHO", "ram dump whole, keys: 1"))
+
+        for data in (with_line_ends(dump_of("hello\n"), b"\r\n"),
+                     with_line_ends(dump_of("two\nlines\n"), b"\r\n"),
+                     dump_of("green").replace(b"green", b"blue"),
+                     dump_of("Zürich").decode().encode("cp1252")):
             self.assert_refused(data, "declared size")
             self.assertIn("declared size", self.ram("load", "-", piped=data, code=2))
             self.assertIsNone(self.node.ask("GET", "k"))

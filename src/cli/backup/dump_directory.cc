@@ -48,12 +48,9 @@ Status dump_frozen_keys(value::FrozenKeys& frozen, node::Rescued& data, const Du
   const ShardSelf shard = contents.shards.self.value_or(ShardSelf{.range = kAllSlots});
   const WallMs time = data.stamps.last_write(WallMs{wall_ms()});
   const resp::DumpRows::Now last_write{time, static_cast<int64_t>(data.cluster_time)};
-  const auto& store = data.slot->current();
-  resp::DumpRows rows({.has_checksum = store.level() >= kLevelThree,
-                       .has_more_than_strings = contents.has_more_than_strings,
-                       .has_bags = contents.has_bags,
+  resp::DumpRows rows({.has_bags = contents.has_bags,
                        .time_ms = static_cast<int64_t>(time),
-                       .revision = store.level() >= kLevelFive ? store.revision().value : 0},
+                       .revision = data.slot->current().revision().value},
                       {.slots = shard.range, .now = [last_write] { return last_write; }});
   const auto source = [&](const DumpOutput& part) { return write_frozen_keys(frozen, rows, part); };
   return shard.range == kAllSlots ? source(output) : dump_one_shard(shard, source, output);

@@ -95,7 +95,7 @@ TEST_F(LoadSurvey, ADumpOfCollectionsCountsItsCommandsToo) {
 }
 
 TEST_F(LoadSurvey, NoChangedByteOfADumpWithAChecksumPassesForIntact) {
-  resp::DumpText text({.has_checksum = true});
+  resp::DumpText text(resp::DumpText::Head{});
   text.table("colors");
   text.string("leaf", "green\n", 5);
   text.tail();

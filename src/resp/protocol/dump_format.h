@@ -15,7 +15,7 @@
 
 namespace ram::resp {
 
-// The latest version. A cluster writes an older one if that can hold its data.
+// The latest version. A dump gets the lowest version from 3 on that can hold its data.
 inline constexpr uint64_t kDumpVersion = 5;
 inline constexpr uint64_t kDumpVersionOfBags = 5;
 inline constexpr uint64_t kDumpVersionOfShards = 4;

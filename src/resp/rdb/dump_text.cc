@@ -14,22 +14,16 @@ namespace {
 
 using TwoWords = std::array<std::string_view, 2>;
 
-uint64_t dump_version(const DumpText::Head& head) {
-  if (head.has_bags) return kDumpVersionOfBags;
-  if (head.has_checksum) return kFirstDumpVersionWithChecksum;
-  return head.has_more_than_strings ? 2 : 1;
-}
-
 }  // namespace
 
-DumpText::DumpText(const Head& head) : version_(dump_version(head)), revision_(head.revision) {
-  append(TwoWords{"ECHO", std::string(kDumpHead) + std::to_string(version_) +
+DumpText::DumpText(const Head& head) : revision_(head.revision) {
+  const uint64_t version = head.has_bags ? kDumpVersionOfBags : kFirstDumpVersionWithChecksum;
+  append(TwoWords{"ECHO", std::string(kDumpHead) + std::to_string(version) +
                               std::string(kDumpHeadTime) + dump_time(head.time_ms)});
   if (head.omits_users) append(TwoWords{"ECHO", kDumpWithoutUsers});
 }
 
 void DumpText::declare_ordered(std::string_view table) {
-  RAM_CHECK(version_ > 1);
   append(std::array<std::string_view, 3>{"RAM.CREATE", table, "ORDERED"});
 }
 
@@ -44,7 +38,6 @@ void DumpText::string(std::string_view key, std::string_view value, Deadline dea
 }
 
 rdb::ElementSink& DumpText::begin_collection(std::string_view key) {
-  RAM_CHECK(version_ > 1);
   ++key_count_;
   keys_.begin(key);
   return keys_;
@@ -55,13 +48,11 @@ void DumpText::end_collection(Deadline deadline) {
 }
 
 void DumpText::setting(std::string_view name, std::string_view text) {
-  if (revision_ == 0) return;
   append(TwoWords{"ECHO",
                   std::string(kDumpSets).append("setting ").append(name).append(" ").append(text)});
 }
 
 void DumpText::function_library(std::string_view source) {
-  RAM_CHECK(version_ > 1);
   append(std::array<std::string_view, 4>{"FUNCTION", "LOAD", "REPLACE", source});
 }
 
@@ -79,9 +70,7 @@ void DumpText::tail() {
   if (revision_ != 0) {
     append(TwoWords{"ECHO", std::string(kDumpRevision) + std::to_string(revision_)});
   }
-  DumpTail counts{.keys = key_count_, .commands = std::nullopt, .checksum = std::nullopt};
-  if (version_ > 1) counts.commands = command_count_;
-  if (version_ >= kFirstDumpVersionWithChecksum) counts.checksum = checksum_;
+  const DumpTail counts{.keys = key_count_, .commands = command_count_, .checksum = checksum_};
   append(TwoWords{"ECHO", dump_tail_text(counts)});
 }
 

@@ -17,16 +17,11 @@ namespace ram::resp {
 class DumpText final : private rdb::CommandSink {
  public:
   struct Head {
-    // Version 3. The cluster has level 3, so it cannot go back to a ram that refuses that version.
-    bool has_checksum = false;
-    // The dump will have a collection, an ordered table or a function, and so cannot be version 1.
-    bool has_more_than_strings = false;
-    // Version 5, which a ram that would misread Erlang's bags refuses.
+    // The dump then has version 5, and otherwise version 3.
     bool has_bags = false;
     bool omits_users = false;
-    int64_t time_ms = 0;  // since 1970
-    // At least that of the data. 0: the dump has neither a revision nor settings, as below level 5.
-    uint64_t revision = 0;
+    int64_t time_ms = 0;    // since 1970
+    uint64_t revision = 0;  // at least that of the data
   };
   using Deadline = rdb::KeyCommands::Deadline;
 
@@ -57,7 +52,6 @@ class DumpText final : private rdb::CommandSink {
   void left_out(std::string_view what) override;
   void append(std::span<const std::string_view> words);
 
-  const uint64_t version_;
   const uint64_t revision_;
   rdb::KeyCommands keys_{*this};
   std::string table_;

@@ -38,10 +38,7 @@ auto place_in_dump(const std::string& table) {
 
 void DumpKeys::choose_tables(value::FrozenKeys& frozen, bool with_users, Fetched& fetched) {
   std::vector<std::string> tables = frozen.tables();
-  const auto has = [&](std::string_view name) { return std::ranges::count(tables, name) > 0; };
-  fetched.has_more_than_strings =
-      frozen.has_collections() || has(value::kLibrariesTable) || has(value::kKeyOrdersTable);
-  fetched.has_users = has(access::kUsersTable);
+  fetched.has_users = std::ranges::count(tables, access::kUsersTable) > 0;
   fetched.served = frozen.served_slots();
   fetched.shards = frozen.shard_table();
   fetched.has_bags = !fetched.shards.self && frozen.has_bags();

@@ -25,7 +25,6 @@ class DumpKeys {
     bool is_last = false;
     // These describe the whole dump. They are valid from the first batch that has keys or is the
     // last.
-    bool has_more_than_strings = false;
     bool has_bags = false;   // never of a shard, which no Erlang node can join
     bool has_users = false;  // even if they are left out
     ServedSlots served;

@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "base/level.h"
 #include "ram/detail.h"
 #include "resp/protocol/dump_part.h"
 #include "resp/session/dump_keys.h"
@@ -51,13 +50,10 @@ class DumpStream::Running {
       const auto now = [this] {
         return DumpRows::Now{clock_.wall(), Detail::cluster_time_ms(node_.moment())};
       };
-      const Level level{Detail::level(node_.moment())};
-      rows_.emplace(DumpText::Head{.has_checksum = level >= kLevelThree,
-                                   .has_more_than_strings = batch_.has_more_than_strings,
-                                   .has_bags = batch_.has_bags,
+      rows_.emplace(DumpText::Head{.has_bags = batch_.has_bags,
                                    .omits_users = batch_.has_users && !options_.with_users,
                                    .time_ms = static_cast<int64_t>(began_),
-                                   .revision = level >= kLevelFive ? node_.moment().revision() : 0},
+                                   .revision = node_.moment().revision()},
                     DumpRows::Options{slots_, options_.has_password_file, now});
     }
     DumpText& text = rows_->text();
