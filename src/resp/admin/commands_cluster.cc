@@ -94,10 +94,11 @@ void default_rules(ControlCall& call, Reply& error) {
 }
 
 void shard_report(ControlCall& call, Reply& error) {
-  const bool with_calls = call.words.size() == 3 && is_word(call.words[2], "CALLS");
-  if (!with_calls && call.words.size() > 2) return error.error("ERR syntax error");
-  const auto write = [with_calls](const ShardReport& report, Reply& reply) {
-    reply.bulk(encode_shard_report(report, with_calls));
+  if (call.words.size() > 3 || (call.words.size() == 3 && !is_word(call.words[2], "CALLS"))) {
+    return error.error("ERR syntax error");
+  }
+  const auto write = [](const ShardReport& report, Reply& reply) {
+    reply.bulk(encode_shard_report(report));
   };
   ask_shard_report(call.node(), answer_with(call.later(), write));
 }
@@ -145,7 +146,7 @@ const Command kRows[] = {
         "bulk", default_rules, "0.5.0"),
     help_row("ram.shard|help"),
     row("ram.shard|report", "[CALLS]", -2, kByOperators, {}, "O(n), n: nodes",
-        "What this node knows of the shards.", "bulk", shard_report, "0.4.0"),
+        "What this node knows of the shards. CALLS is ignored.", "bulk", shard_report, "0.4.0"),
     row("ram.shard|request", "bytes", 3, kByOperators | kAsksOthers, {}, "O(n), n: nodes",
         "Sets up, splits or repairs the shard that this node leads.", "OK", shard_request, "0.4.0"),
     row("ram.shard|restore", "", 2, kByOperators, {}, "O(1)",

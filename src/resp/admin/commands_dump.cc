@@ -47,11 +47,7 @@ void add_definitions(Front& front, const NodeStatus& node, DumpStream::Options& 
   }
 }
 
-enum class Extent : uint8_t { kAll, kShard, kShardWithDefinitions };
-
-void begin_dump(Front& front, uint64_t client, Extent extent, const NodeStatus& node,
-                Reply& reply) {
-  const bool is_part = extent != Extent::kAll;
+void begin_dump(Front& front, uint64_t client, bool is_part, const NodeStatus& node, Reply& reply) {
   // A stale read succeeds in any state. A node without state would produce what looks like a
   // complete dump of an empty cluster, and one newer than any other dump.
   if (node.cluster.empty() || !front.server().serves()) {
@@ -73,7 +69,7 @@ void begin_dump(Front& front, uint64_t client, Extent extent, const NodeStatus& 
   DumpStream::Options options{.with_users = may_list_users(front, client),
                               .has_password_file = front.acl().users().has_passwords(),
                               .is_part = is_part};
-  if (extent == Extent::kShardWithDefinitions) add_definitions(front, node, options);
+  if (is_part) add_definitions(front, node, options);
   client_of(front, client).dump = std::make_unique<DumpStream>(
       front.node(), front.clock(), std::move(options), std::move(permit));
   reply.ok();
@@ -85,10 +81,10 @@ void start(ControlCall& call, Reply& error) {
       (words.size() == 2 && !is_word(words[1], "DEFINITIONS"))) {
     return error.error(wrong_arity(*find_command(call.words)));
   }
-  const auto extent = static_cast<Extent>(words.size());
-  const auto begin = [front = &call.front(), id = call.connection().client().id, extent](
+  const bool is_part = !words.empty();
+  const auto begin = [front = &call.front(), id = call.connection().client().id, is_part](
                          const NodeStatus& node, Reply& reply) {
-    begin_dump(*front, id, extent, node, reply);
+    begin_dump(*front, id, is_part, node, reply);
   };
   const Finish finish = call.later();
   call.node().fence(call.read_options(),
@@ -158,7 +154,7 @@ const Command kRows[] = {
         kReadonly | kAdmin | kAsksOthers | kAllTables | kReadsAllKeys, "O(n), n: tables",
         "Starts a dump of the current snapshot for this connection. Each node runs one dump at a "
         "time. The dump contains the users only if the connection may run ACL LIST. A shard "
-        "requires SHARD. With DEFINITIONS, it also reports its settings.",
+        "requires SHARD, and then also reports its settings. DEFINITIONS is ignored.",
         "OK", start, "0.2.0"),
     row("ram.in", "table command key [argument [argument ...]]", -4,
         kWrite | kDenyOom | kWraps | kNamesTable, {key_at(3, use::kRW)}, "O(1)",

@@ -166,17 +166,6 @@ TEST_F(MetricTable, HealthHasItsReasons) {
   EXPECT_EQ(field("health_advice").find("ram evict"), std::string::npos) << "it needs a quorum";
 }
 
-TEST_F(MetricTable, ADegradedServerOmitsTheNoteThatOlderProbesTakeForAFault) {
-  NodeStatus node;
-  node.state = NodeState::kOk;
-  node.health = Health::kOk;
-  node.reasons = {{HealthCode::kManyMembers, Health::kOk, "60 members", "60 members"}};
-  EXPECT_EQ(health_codes_line(server_->as_served(node)), "many-members");
-  server_->publish_options(
-      [](FrontOptions& options) { options.certificate_trouble = "has expired; renew it"; });
-  EXPECT_EQ(health_codes_line(server_->as_served(node)), "certificate-expired");
-}
-
 TEST_F(MetricTable, KeyspaceListsTheLargestNamedTablesAndSumsTheRest) {
   std::vector<TableInfo> tables = {{"0", 1, 0}, {"a:b,c=\r\n%\xff", 9, 2}, {"empty", 0, 0}};
   for (int i = 0; i < 1'001; ++i) tables.push_back({"t" + std::to_string(i), 2, 1});

@@ -22,8 +22,7 @@ inline constexpr std::string_view kDumpNeedsShards =
 struct DumpPart {
   ShardSelf self;  // with the effective state; the keys that follow are those of its range
   ShardMap map;
-  // The remaining fields are set only after START SHARD DEFINITIONS, as of the time of that
-  // request.
+  // The remaining fields are as of the time of RAM.DUMP START.
   std::vector<std::pair<std::string, std::string>> settings = {};  // as CONFIG GET shows them
   std::vector<std::string> rivals = {};  // the text of each reason `shard-rival`
 };
@@ -33,7 +32,6 @@ inline std::string encode_dump_part(const DumpPart& part) {
   Writer writer(bytes);
   encode_shard_self(writer, part.self);
   encode_shard_map(writer, part.map);
-  if (part.settings.empty()) return bytes;  // 0.4.0 reads no more
   writer.varint(part.settings.size());
   for (const auto& [name, value] : part.settings) {
     writer.bytes(name);
@@ -47,7 +45,6 @@ inline std::string encode_dump_part(const DumpPart& part) {
 inline std::optional<DumpPart> decode_dump_part(std::string_view bytes) {
   Reader reader(bytes);
   DumpPart part{decode_shard_self(reader), decode_shard_map(reader)};
-  if (reader.finished()) return part;
   for (uint64_t left = reader.varint(); left > 0 && reader.ok(); --left) {
     const std::string_view name = reader.bytes();
     part.settings.emplace_back(name, reader.bytes());

@@ -25,7 +25,7 @@ SetShard read_shard_head(Reader& reader, ClusterId& cluster) {
 
 }  // namespace
 
-std::string encode_shard_report(const ShardReport& report, bool with_calls) {
+std::string encode_shard_report(const ShardReport& report) {
   std::string bytes;
   Writer writer(bytes);
   const ShardTable& table = report.table;
@@ -50,7 +50,6 @@ std::string encode_shard_report(const ShardReport& report, bool with_calls) {
     writer.bytes(copy.name);
     writer.bytes(copy.waits_for);
   }
-  if (!with_calls) return bytes;
   for (const ShardCopy& copy : report.copies) writer.bytes(copy.client);
   writer.flag(report.has_no_data);
   writer.varint(report.calls.size());
@@ -80,7 +79,6 @@ std::optional<ShardReport> decode_shard_report(std::string_view bytes) {
   for (uint64_t left = reader.varint(); left > 0 && reader.ok(); --left) {
     report.copies.push_back({text(), text(), text()});
   }
-  if (reader.finished()) return report;
   for (ShardCopy& copy : report.copies) copy.client = text();
   report.has_no_data = reader.flag();
   for (uint64_t left = reader.varint(); left > 0 && reader.ok(); --left) {

@@ -11,9 +11,7 @@
 
 namespace ram::resp {
 
-// `calls`, `has_no_data` and the copies' `client` are included only if `with_calls` is set, because
-// version 0.4.0 cannot read them.
-std::string encode_shard_report(const ShardReport& report, bool with_calls = false);
+std::string encode_shard_report(const ShardReport& report);
 std::optional<ShardReport> decode_shard_report(std::string_view bytes);
 
 std::string encode_shard_request(const ShardRequest& request);

@@ -188,13 +188,6 @@ NodeStatus ServerState::as_served(NodeStatus status) const {
     const std::string ignored = program->ignored();
     if (!ignored.empty()) add_health_reason(status, HealthCode::kOptionsIgnored, ignored, "");
   }
-  // `ram status --allow-full` of ram 0.8 accepts some degraded nodes, but none with an unknown
-  // code.
-  if (status.health == Health::kDegraded) {
-    std::erase_if(status.reasons, [](const HealthReason& reason) {
-      return reason.code == HealthCode::kManyMembers;
-    });
-  }
   // A node that is down for another reason keeps that reason. The state alone does not tell: a node
   // is not down during an election or a leadership transfer, although its state is not kOk.
   const bool is_down_already = status.state != NodeState::kOk && status.health == Health::kDown;

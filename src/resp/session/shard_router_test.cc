@@ -364,28 +364,26 @@ TEST_F(ShardRouting, TheStoredRulesOfDefaultAreThoseOfAclList) {
   EXPECT_THAT(ask("RAM.SHARD DEFAULTRULES"), StartsWith("-NOPERM"));
 }
 
-TEST(ShardMessages, WhatOlderToolsCannotReadComesOnlyIfAskedFor) {
+TEST(ShardMessages, DecodeOnlyIfTheyAreWhole) {
   ShardReport report;
   report.copies = {{"b", "b1", "", "10.0.0.4:7000"}};
   report.calls = {{{3, 4}, map_row("b", kHalf), ShardState::kServing, "a", true}};
   report.in_doubt = report.has_no_data = true;
-  const std::string plain = encode_shard_report(report);
-  const std::string full = encode_shard_report(report, /*with_calls=*/true);
+  const std::string full = encode_shard_report(report);
   const ShardReport read = decode_shard_report(full).value_or(ShardReport());
   EXPECT_EQ(read.calls, report.calls);
-  EXPECT_EQ(encode_shard_report(read, /*with_calls=*/true), full);
+  EXPECT_EQ(encode_shard_report(read), full);
   for (size_t size = 0; size < full.size(); ++size) {
-    EXPECT_EQ(decode_shard_report(full.substr(0, size)).has_value(), size == plain.size());
+    EXPECT_FALSE(decode_shard_report(full.substr(0, size))) << size;
   }
 
   DumpPart part{{.name = "a", .range = kAllSlots}, {}};
-  const size_t plain_size = encode_dump_part(part).size();
   part.settings = {{"maxmemory-policy", "noeviction"}};
   part.rivals = {"shard b"};
   const std::string bytes = encode_dump_part(part);
   EXPECT_EQ(encode_dump_part(decode_dump_part(bytes).value_or(DumpPart())), bytes);
   for (size_t size = 0; size < bytes.size(); ++size) {
-    EXPECT_EQ(decode_dump_part(bytes.substr(0, size)).has_value(), size == plain_size);
+    EXPECT_FALSE(decode_dump_part(bytes.substr(0, size))) << size;
   }
 }
 
@@ -400,11 +398,12 @@ TEST(ShardMessages, WhatVersion05AppendsHasItsGoldenBytes) {
   report.copies = {{"b", "b1", "", "h:1"}};
   report.calls = {{{3, 4}, row, ShardState::kDoubt, "a", false}};
   report.has_no_data = true;
-  EXPECT_EQ(encode_shard_report(report, /*with_calls=*/true),
-            encode_shard_report(report) + "\3h:1\1\1" + u64(3) + u64(4) + row_bytes + "\5\1a\0"s);
+  EXPECT_THAT(encode_shard_report(report), testing::EndsWith("\1\1b\2b1\0\3h:1\1\1"s + u64(3) +
+                                                             u64(4) + row_bytes + "\5\1a\0"s));
 
   DumpPart part{{.name = "a", .range = kAllSlots}, {}};
-  const std::string plain = encode_dump_part(part);
+  std::string plain = encode_dump_part(part);
+  plain.resize(plain.size() - 2);  // without the two counts
   part.settings = {{"name", "value"}};
   part.rivals = {"x", "yz"};
   EXPECT_EQ(encode_dump_part(part), plain + "\1\4name\5value\2\1x\2yz");
