@@ -75,14 +75,6 @@ class RAM_EXPORT AsyncNode {
   // `program` runs on the node's thread. If it returns an error, that is the result; if it throws,
   // the result is kInvalid. Nothing is applied in either case.
   std::future<Result<uint64_t>> transact(Fallible<Attempt&> program, WriteOptions options = {});
-#ifdef RAM_0_6_MEMBER_POINTERS
-  // The signature of 0.6.0. It is a template, so that lambdas still choose the function above.
-  template <int = 0>
-  std::future<Result<uint64_t>> transact(std::function<void(Attempt&)> program,
-                                         WriteOptions options) {
-    return transact(Fallible<Attempt&>(std::move(program)), options);
-  }
-#endif
   std::future<Status> fence(ReadOptions options = {});
   std::future<Result<uint64_t>> publish(std::string_view channel, std::string_view text,
                                         WriteOptions options = {});

@@ -35,23 +35,10 @@ class RAM_EXPORT Collection {
   // several lookups in one state, and iteration without a copy. Keep it short, like a Moment.
   // If `look` returns an error (a Status or a Result<T>), so does this call.
   Status read(const Fallible<const View&>& look, ReadOptions options = {}) const;
-#ifdef RAM_0_6_MEMBER_POINTERS
-  // The signature of 0.6.0. It is a template, so that lambdas still choose the function above.
-  template <int = 0>
-  Status read(const std::function<void(const View&)>& look, ReadOptions options) const {
-    return read(Fallible<const View&>(look), options);
-  }
-#endif
 
-  const Table& table() const {
-    return table_;
-  }
-  const std::string& key() const {
-    return key_;
-  }
-  Kind kind() const {
-    return kind_;
-  }
+  const Table& table() const { return table_; }
+  const std::string& key() const { return key_; }
+  Kind kind() const { return kind_; }
 
  protected:
   Collection(Table table, std::string_view key, Kind kind)

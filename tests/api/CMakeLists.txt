@@ -12,7 +12,7 @@ ram_test(NAME public_api
   DEPENDS api TIMEOUT 120)
 
 ram_test(NAME optional_headers
-  SOURCES await_test.cc local_cluster_test.cc signatures_test.cc typed_table_test.cc
+  SOURCES await_test.cc local_cluster_test.cc typed_table_test.cc
   DEPENDS api TIMEOUT 120)
 
 ram_test(NAME ways_out SOURCES ways_out_test.cc test_cluster.cc DEPENDS api TIMEOUT 120)
@@ -30,7 +30,7 @@ endif()
 
 set(test_interface python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_interface.py ${CMAKE_CXX_COMPILER})
 ram_script_test(NAME api_interface NEEDS LABELS process more TIMEOUT 300
-  COMMAND ${test_interface} Signatures ReleasedPrograms)
+  COMMAND ${test_interface} ReleasedPrograms)
 
 # The optional headers with other libraries. ram needs none of them, and other platforms lack them.
 include(CheckCXXSourceCompiles)

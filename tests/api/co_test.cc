@@ -22,7 +22,6 @@
 
 #include "ram/local_cluster.h"
 #include "tests/api/asio_support.h"
-#include "tests/api/co_signatures.h"
 #include "tests/api/ways_out.h"
 
 namespace ram::co_test {

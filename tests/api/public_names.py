@@ -10,7 +10,7 @@ import re
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 NOISE = re.compile(r"""//[^\n]*|"(?:\\.|[^"\\\n])*"|(?<!\w)'(?:\\.|[^'\\\n])+'|\[\[.*?\]\]"""
-                   r"|^#ifdef RAM_0_6_(?s:.*?)^#endif|^#[^\n]*|\bRAM_EXPORT\b", re.M)
+                   r"|^#[^\n]*|\bRAM_EXPORT\b", re.M)
 ACCESS = re.compile(r"\s*(public|protected|private):")
 
 

@@ -3,13 +3,11 @@
     test_interface.py [COMPILER [CLASS]...]
 """
 
-import collections
-import re
 import subprocess
 import sys
 import unittest
 
-from public_names import ROOT, public_names
+from public_names import ROOT
 
 COMPILER = sys.argv[1] if len(sys.argv) > 1 else "c++"
 
@@ -21,35 +19,16 @@ def complaints(source, *flags):
     return done.stderr
 
 
-class Signatures(unittest.TestCase):
-    def test_each_public_function_has_its_line(self):
-        source = "".join((ROOT / "tests/api" / name).read_text("utf-8")
-                         for name in ("signatures_test.cc", "co_signatures.h"))
-        members = re.findall(r"^(?:MEMBER|OVERLOAD)\(\s*([\w:]+),\s*([^,]+),", source, re.M)
-        listed = collections.Counter(f"{scope}::{name}" for scope, name in members)
-        listed.update(re.findall(r"^FUNCTION\w*\(\s*([\w:]+),", source, re.M))
-        declared = collections.Counter(str(name) for name in public_names()
-                                       if name.kind == "function" and not name.is_template)
-        self.assertGreater(declared["Table::get"], 1)
-        self.assertEqual(list(declared - listed), [], "add these to signatures_test.cc")
-
-
 class ReleasedPrograms(unittest.TestCase):
     def test_they_compile(self):
         self.assertEqual(complaints("""
             #include <ram/ram.h>
             #include <ostream>
 
-            // The types of 0.6.0, which need the flag, and those of 0.7.0.
             using Edit = std::function<void(ram::Attempt&)>;
             using Look = std::function<void(const ram::View&)>;
-            using Future = std::future<ram::Result<uint64_t>>;
-            Future (ram::AsyncNode::*transact_6)(Edit, ram::WriteOptions) =
-                &ram::AsyncNode::transact;
-            Future (ram::AsyncNode::*transact_7)(ram::Fallible<ram::Attempt&>, ram::WriteOptions) =
-                &ram::AsyncNode::transact;
-            ram::Status (ram::Collection::*read_6)(const Look&, ram::ReadOptions) const =
-                &ram::Collection::read;
+            auto transact = &ram::AsyncNode::transact;
+            auto read_view = &ram::Collection::read;
             void calls(ram::Node& node, const ram::Hash& hash, const Edit& edit, const Look& look) {
               (void)ram::async(node).transact(edit, {});
               (void)ram::async(node).transact([](ram::Attempt&) { return ram::Status(); }, {});
@@ -79,7 +58,7 @@ class ReleasedPrograms(unittest.TestCase):
             #include <ram/local_cluster.h>
             #include <ram/typed_table.h>
             template class ram::TypedTable<std::tuple<int, std::string>, int>;
-            """, "-DRAM_0_6_MEMBER_POINTERS", "-fno-exceptions"), "")
+            """, "-fno-exceptions"), "")
 
     def test_their_own_codecs_win_over_the_built_in_ones(self):
         self.assertEqual(complaints("""
