@@ -77,7 +77,7 @@ admit(Node, Cluster, Addresses) ->
         _ -> on_all([Node], ?MODULE, await, [?JOIN_TIMEOUT_MS])
     end.
 
-%% A node that is down, or of an older version, cannot be asked.
+%% A node that is down cannot be asked.
 -spec remove_node(node()) -> result().
 remove_node(Node) ->
     case on_all([Node], ?MODULE, may_leave, []) of

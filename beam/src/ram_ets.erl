@@ -61,8 +61,7 @@
 %% Tables
 
 %% @doc Creates the table on all nodes, unless it exists. So every node may call it at its start.
-%% It raises `badarg' if the table exists with another type or `keypos', and for a bag while a
-%% member may be older than version 0.6.0.
+%% It raises `badarg' if the table exists with another type or `keypos'.
 %%
 %% With `index', this VM keeps a secondary index of those positions: see {@link select/2}. It is
 %% built in the background: see {@link await_index/2}. It lasts until this VM deletes the table.

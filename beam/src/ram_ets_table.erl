@@ -6,8 +6,6 @@
 
 -include("ram.hrl").
 
-%% Older members would take a bag for a set, and its rows for objects.
--define(LEVEL_OF_BAGS, 5).
 %% Longer than the 5 s in which a supervisor counts restarts by default.
 -define(QUORUM_WAIT_MS, 10000).
 
@@ -91,11 +89,6 @@ create(Table, Type, At) ->
     end.
 
 create_bag(Table, Options) ->
-    Level = map_get(level, ram_node:figures()),
-    Level >= ?LEVEL_OF_BAGS orelse
-        ram_error:badarg("a bag needs format level 5; first deploy ram 0.6.0 or later to all "
-                         "nodes, without hold_level, and create bags afterwards. The level is",
-                         Level),
     ram_data:range(ram_range:hashed(), 1, Options) =:= {[], done} orelse
         ram_error:badarg("a table of that name has keys and is no bag; call ram:clear/1, or use "
                          "another name", Table),

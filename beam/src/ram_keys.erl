@@ -11,8 +11,8 @@
 
 -include("ram.hrl").
 
-%% It has the type and `keypos' of the table at the scan's start, unless it is from version 0.7.
--type cursor() :: ram_data:cursor() | {non_neg_integer(), map(), {ram_ets:type(), pos_integer()}}.
+%% It has the type and `keypos' of the table at the scan's start.
+-type cursor() :: start | {non_neg_integer(), map(), {ram_ets:type(), pos_integer()}}.
 
 -spec fetch(ram:key(), ram_options:t()) -> {ok, ram:value()} | error.
 fetch(Key, Options) ->
@@ -214,8 +214,8 @@ read_ttl(Read, Options) ->
 -spec scan(cursor(), ram_options:t()) -> {[{ram:key(), ram:value()}], cursor() | done}.
 scan({Position, Skipped, Shape}, Options) when is_map(Skipped) ->
     scan({Position, Skipped}, Shape, Options);
-scan(Cursor, Options) when Cursor =:= start; tuple_size(Cursor) =:= 2, is_map(element(2, Cursor)) ->
-    scan(Cursor, any, Options);
+scan(start, Options) ->
+    scan(start, any, Options);
 scan(Other, _) ->
     ram_error:badarg("not a cursor", Other).
 

@@ -257,17 +257,15 @@ contended_funs_commit_in_a_reservation(_) ->
     ?assert(ram:get(hot) < 0).
 
 a_transaction_too_long_for_a_reservation_is_told_why(_) ->
-    ok = restart_with([{hold_level, 2}]),
-    ok = ram:await(infinity),
     Slow = fun() ->
         _ = ram:get(first),
-        timer:sleep(170),
+        timer:sleep(500),
         parallel([fun() -> ram:incr(first, 1), ram:incr(second, 1) end]),
         ram:get(second)
     end,
-    {'EXIT', {{not_applied, conflict}, Stack}} = (catch ram:transaction(Slow, #{timeout => 700})),
+    {'EXIT', {{not_applied, conflict}, Stack}} = (catch ram:transaction(Slow, #{timeout => 950})),
     #{general := Text} = ram_error:format_error({not_applied, conflict}, Stack),
-    ?assertNotEqual(nomatch, string:find(Text, "a third of failover_after")).
+    ?assertNotEqual(nomatch, string:find(Text, "too little time left")).
 
 concurrent_transfers_keep_the_total(_) ->
     Accounts = [a, b, c],

@@ -9,7 +9,7 @@
 -import(ram_test_vm, [name/1, call/2, call/4, on_all/2, await_members/1]).
 
 all() ->
-    [{group, three_nodes}, bags_survive_a_kill_of_all_nodes, bags_and_their_dumps_need_level_5,
+    [{group, three_nodes}, bags_survive_a_kill_of_all_nodes, a_dump_with_bags_has_version_5,
      the_golden_dump_has_its_bags, an_index_follows_a_redis_client].
 
 groups() ->
@@ -139,7 +139,7 @@ bags_survive_a_kill_of_all_nodes(Config) ->
     lists:foreach(fun ram_test_vm:kill/1, After),
     ?assertMatch({match, _}, re:run(ram(["dump --data-dir ", path(a, Config)]), "ram dump 5 of")).
 
-bags_and_their_dumps_need_level_5(Config) ->
+a_dump_with_bags_has_version_5(Config) ->
     File = path("bags.ram", Config),
     Bags = with_server(#{}, Config, fun(Vm, Address) ->
         new(Vm, ordered, ordered_set),
@@ -149,16 +149,6 @@ bags_and_their_dumps_need_level_5(Config) ->
         Filled
     end),
     ?assertMatch({match, _}, re:run(element(2, file:read_file(File)), "ram dump 5 of")),
-    with_server(#{hold_level => 4}, Config, fun(Vm, Address) ->
-        [?assertError(badarg, new(Vm, Type, Type)) || Type <- [bag, duplicate_bag]],
-        [assert_needs_level(Output) || Output <- [ram(["load ", File, " ", Address]),
-                                                  ram(["load - ", Address, " <", File])]],
-        ?assertEqual([], call(Vm, fun ram_ets:all/0)),
-        ?assertEqual(held, new(Vm, held, set))
-    end),
-    [Client, Peer] = [free_address() || _ <- [1, 2]],
-    assert_needs_level(ram(["serve --hold-level 4 --listen ", Client, " --cluster-listen ", Peer,
-                            " --found-from ", File])),
     with_server(#{}, Config, fun(Vm, Address) ->
         Output = ram(["load ", File, " ", Address]),
         ?assertEqual(Bags, call(Vm, fun read_bags/0), Output)
@@ -196,9 +186,6 @@ an_index_follows_a_redis_client(Config) ->
         Send(["SET", "last", "7"]),
         ?assertEqual([[<<"last">>]], call(Vm, ram_ets, match, [shared, {'$1', 7}]))
     end).
-
-assert_needs_level(Output) ->
-    ?assertNotEqual(nomatch, string:find(Output, "needs format level 5"), Output).
 
 ram(Arguments) ->
     binary_to_list(unicode:characters_to_binary(

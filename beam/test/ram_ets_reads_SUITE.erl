@@ -19,7 +19,7 @@ all() ->
      tables_with_unusual_names_are_read, slow_map_keys_are_not_decoded_in_the_nif,
      lookups_agree_under_lru, lookups_count_as_uses, no_lookup_misses_while_its_table_is_replaced,
      no_lookup_misses_without_a_lease, no_scan_returns_the_row_of_a_bag,
-     a_scan_raises_only_for_another_type, a_cursor_of_0_7_continues, no_lookup_finds_an_expired_row,
+     a_scan_raises_only_for_another_type, no_lookup_finds_an_expired_row,
      no_transaction_finds_an_expired_key, no_transaction_finds_an_expired_key_without_a_lease,
      real_traversals_use_the_filter, a_page_sees_what_its_transaction_has_made_match].
 
@@ -173,12 +173,6 @@ scanned_keys({Rows, done}) ->
 scanned_keys({Rows, Cursor}) ->
     {More, Next} = ram:scan(Cursor, #{table => model}),
     scanned_keys({More ++ Rows, Next}).
-
-a_cursor_of_0_7_continues(_) ->
-    Keys = lists:seq(1, ?ROWS),
-    true = ram_ets:insert(ram_ets:new(model, [named_table]), [{Key, 1} || Key <- Keys]),
-    {First, Cursor} = ram:scan(start, #{table => model}),
-    expect(Keys, scanned_keys({First, {element(1, Cursor), #{}}}), scan).
 
 %% Repeats each check while transactions give the table these types in turn. It always has `Key'.
 while_replaced(Key, Types, Checks) ->
