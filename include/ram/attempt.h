@@ -114,14 +114,11 @@ class RAM_EXPORT Attempt : public Moment {
   Batch batch() const;
 
  private:
-  friend class AttemptPortions;
-  friend class Detail;
-  friend class FlushedBy;
   friend class Moment;
   friend class Node;
   friend class RangeCursor;
-  friend class StagedParts;
   friend class Table;
+  friend struct AttemptAccess;
   struct Edits;
 
   // `slot`: as in Moment's constructor. `wall_ms`: this machine's wall-clock time; the default is

@@ -148,7 +148,8 @@ void Attempt::begin_portion() {
 }
 
 bool AttemptPortions::withdraw_last(Attempt& attempt) {
-  if (attempt.edits_->too_large || !attempt.edits_->attempt.withdraw_portion()) return false;
+  auto& edits = AttemptAccess::edits(attempt);
+  if (edits.too_large || !edits.attempt.withdraw_portion()) return false;
   attempt.begin_portion();  // which forgets the writer of the withdrawn one
   return true;
 }
@@ -221,36 +222,37 @@ Batch Attempt::batch() const {
 }
 
 void Detail::fail_for_kind(Attempt& attempt) {
-  attempt.edits_->attempt.wrong_kind = machine::Attempt::WrongKind();
+  AttemptAccess::edits(attempt).attempt.wrong_kind = machine::Attempt::WrongKind();
 }
 
 bool Detail::take_wrong_kind(Attempt& attempt) {
-  return std::exchange(attempt.edits_->attempt.wrong_kind, std::nullopt).has_value();
+  return std::exchange(AttemptAccess::edits(attempt).attempt.wrong_kind, std::nullopt).has_value();
 }
 
 Batch& Detail::begin_step(Attempt& attempt) {
   // A copy, unlike a move, leaves the memory in place.
   static const Batch kOneStep = std::move(Batch().step());
-  return attempt.edits_->step = kOneStep;
+  return AttemptAccess::edits(attempt).step = kOneStep;
 }
 
 Status Detail::apply_step(Attempt& attempt, BatchResult*& result) {
-  Attempt::Edits& edits = *attempt.edits_;
+  auto& edits = AttemptAccess::edits(attempt);
   Status applied = edits.apply(edits.step, edits.step_result);
   if (applied.ok()) result = &edits.step_result.steps.at(0);
   return applied;
 }
 
 void Detail::expect_edits(Attempt& attempt, size_t count) {
-  attempt.edits_->attempt.expect_edits(count);
+  AttemptAccess::edits(attempt).attempt.expect_edits(count);
 }
 
 bool Detail::is_spent(const Attempt& attempt) {
-  return attempt.edits_->attempt.wrong_kind || attempt.edits_->attempt.is_spent();
+  const machine::Attempt& inside = AttemptAccess::edits(attempt).attempt;
+  return inside.wrong_kind || inside.is_spent();
 }
 
 bool Detail::guard_unchanged_tables(Attempt& attempt, uint64_t revision) {
-  return attempt.edits_->attempt.guard_unchanged_tables(Revision(revision));
+  return AttemptAccess::edits(attempt).attempt.guard_unchanged_tables(Revision(revision));
 }
 
 }  // namespace ram

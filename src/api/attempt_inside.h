@@ -67,4 +67,10 @@ struct Attempt::Edits {
   BatchResult step_result;
 };
 
+// Gives the internal interface of this layer access to the edits of an Attempt.
+struct AttemptAccess {
+  static Attempt::Edits& edits(Attempt& attempt) { return *attempt.edits_; }
+  static const Attempt::Edits& edits(const Attempt& attempt) { return *attempt.edits_; }
+};
+
 }  // namespace ram

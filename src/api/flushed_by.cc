@@ -28,7 +28,7 @@ void FlushedBy::add(Batch& batch, std::string fields) {
 }
 
 void FlushedBy::add(Attempt& attempt, std::string fields) {
-  append_flusher(attempt.edits_->flushed_by, std::move(fields));
+  append_flusher(AttemptAccess::edits(attempt).flushed_by, std::move(fields));
 }
 
 }  // namespace ram

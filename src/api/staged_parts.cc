@@ -14,7 +14,7 @@ namespace ram {
 
 bool StagedParts::has_room(const Attempt& attempt, uint64_t parts, uint64_t bytes) {
   constexpr size_t kEditOverheadBytes = 16;
-  const machine::Attempt& inside = attempt.edits_->attempt;
+  const machine::Attempt& inside = AttemptAccess::edits(attempt).attempt;
   for (const value::Operation& edit : inside.edits()) {
     bytes += kEditOverheadBytes + edit.table.size() + edit.key.size() + edit.value.size();
   }
@@ -23,11 +23,11 @@ bool StagedParts::has_room(const Attempt& attempt, uint64_t parts, uint64_t byte
 }
 
 bool StagedParts::has_any(const Attempt& attempt) {
-  return !attempt.edits_->attempt.ahead().empty();
+  return !AttemptAccess::edits(attempt).attempt.ahead().empty();
 }
 
 Result<BatchResult> StagedParts::add(Attempt& attempt, Batch part, bool is_visible) {
-  machine::Attempt& inside = attempt.edits_->attempt;
+  machine::Attempt& inside = AttemptAccess::edits(attempt).attempt;
   if (inside.wrong_kind) return attempt_met_collection();
   Result<HeadroomBuffer> transaction = BatchAccess::take(std::move(part));
   if (!transaction.ok()) return transaction.status();
@@ -45,7 +45,7 @@ Result<BatchResult> StagedParts::add(Attempt& attempt, Batch part, bool is_visib
 
 std::vector<Batch> StagedParts::batches(Attempt& attempt, Batch& cleanup) {
   constexpr size_t kGuardsMax = 64;
-  machine::Attempt& inside = attempt.edits_->attempt;
+  machine::Attempt& inside = AttemptAccess::edits(attempt).attempt;
   Batch guarded;
   size_t guards = 0;
   inside.for_each_guard([&](const value::Condition& guard) {
