@@ -4,7 +4,7 @@ ram_layer(NAME api
           reservation.cc snapshot.cc table.cc table_expiry.cc table_update.cc transact.cc
           set.cc shard_calls.cc sorted_set.cc watch.cc
           collection.cc commit_queue.cc flushed_by.cc frozen_keys.cc detail.cc hash.cc
-          moment_ranges.cc table_ranges.cc write_grouper.cc staged_parts.cc
+          moment_ranges.cc table_ranges.cc write_grouper.cc staged_parts.cc deferred_values.cc
   DEPENDS runtime options node machine value store changes channels owners base)
 # Alone, its helpers have one caller each and are inlined: tests/cost, "encode a SET".
 set_source_files_properties(batch.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

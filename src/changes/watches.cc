@@ -7,7 +7,6 @@
 #include "base/home_process.h"
 #include "base/limits.h"
 #include "base/listener_limit.h"
-#include "ram/detail.h"
 
 namespace ram::changes {
 namespace {
@@ -149,18 +148,6 @@ Result<Place> Watch::replay(const Place& after,
   // The changes already delivered remain valid; the next call reports the gap.
   if (is_lost && !has_delivered) return Status::invalid(changes::value_is_lost().message());
   return reached;
-}
-
-void Detail::defer_values(Watch& watch) {
-  changes::Watches::defer_values(watch);
-}
-
-bool Detail::is_deferred(const Change& change) {
-  return changes::DeferredValue::of(change) != nullptr;
-}
-
-std::optional<std::string> Detail::read_deferred(const Change& change) {
-  return changes::DeferredValue::of(change)->read();
 }
 
 }  // namespace ram

@@ -13,6 +13,7 @@ ram_layer(NAME resp_fake
   SOURCES testing/fake_cluster.cc testing/fake_node.cc ${PROJECT_SOURCE_DIR}/src/api/attempt.cc
           ${PROJECT_SOURCE_DIR}/src/api/batch.cc ${PROJECT_SOURCE_DIR}/src/api/moment.cc
           testing/fake_blocking.cc ${PROJECT_SOURCE_DIR}/src/api/list_edits.cc
+          ${PROJECT_SOURCE_DIR}/src/api/deferred_values.cc
           ${PROJECT_SOURCE_DIR}/src/api/flushed_by.cc
           ${PROJECT_SOURCE_DIR}/src/api/frozen_keys.cc
           ${PROJECT_SOURCE_DIR}/src/api/write_grouper.cc
