@@ -65,14 +65,17 @@ LAYERS = {
     "examples": {"examples", "public"},
 }
 
+# All that the server and the NIF need of a node beyond include/ram.
+PRIVATE_INTERFACE = ("api/server_port.h", "api/detail.h", "api/detail_pipeline.h")
+
 SHARED_HEADERS = {
     # A pure function over types of `base`, which the simulator runs too.
     ("cli", "node/shards/repair_plan.h"),
     ("resp", "changes/change_page.h"),
     # The fake node has the real verdict.
     ("resp_fake", "node/report/verdict.h"),
-    # All that the server needs of a node beyond include/ram.
-    *((layer, "api/server_port.h") for layer in ("access", "resp", "http", "server", "cli")),
+    *((layer, header) for layer in ("access", "resp", "http", "server", "cli")
+      for header in PRIVATE_INTERFACE),
     # `ram dump --data-dir` reads a directory without a node.
     *(("cli", header) for header in ("api/frozen_keys.h", "disk/read_only_file_system.h",
                                      "node/persistence/rescue.h")),
@@ -176,7 +179,7 @@ BANNED = [
     ("wording", r"\bmessage\(\)\s*(\.(starts_with|ends_with|r?find|contains|compare)\(|[!=]=)",
      ("src/node/testing/", "sim/", "tests/", "bench/", "fuzz/", "_test.cc"),
      "decide by the code, or by a reason of base/reason.h"),
-    ("export", r"\bRAM_EXPORT\b", ("include/", "src/api/server_port.h"),
+    ("export", r"\bRAM_EXPORT\b", ("include/", *(f"src/{each}" for each in PRIVATE_INTERFACE)),
      "declare it in api/server_port.h"),
     ("injection", r"\binjected::|\bstruct (\w*Faults|Mistakes|Injected\w*)\b", ("sim/",),
      "an injected bug is an entry in sim/mutants"),

@@ -6,11 +6,11 @@
 #include <optional>
 #include <string>
 
+#include "api/detail.h"
 #include "beam/c_src/definition.h"
 #include "beam/c_src/instance.h"
 #include "beam/c_src/nifs.h"
 #include "beam/c_src/row.h"
-#include "ram/detail.h"
 #include "ram/view.h"
 
 namespace ram::beam::nif {

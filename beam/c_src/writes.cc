@@ -7,11 +7,11 @@
 #include <optional>
 #include <utility>
 
+#include "api/detail.h"
 #include "base/limits.h"
 #include "beam/c_src/instance.h"
 #include "beam/c_src/nifs.h"
 #include "beam/c_src/reservations.h"
-#include "ram/detail.h"
 #include "value/tables/ordered_tables.h"
 
 namespace ram::beam::nif {

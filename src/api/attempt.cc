@@ -8,12 +8,12 @@
 
 #include "api/attempt_inside.h"
 #include "api/batch_access.h"
+#include "api/detail.h"
 #include "api/server_port.h"
 #include "base/level.h"
 #include "base/limits.h"
 #include "machine/hash_view.h"
 #include "owners/owners.h"
-#include "ram/detail.h"
 #include "value/answer.h"
 #include "value/collections/field_ttl.h"
 #include "value/now.h"

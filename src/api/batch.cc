@@ -5,14 +5,14 @@
 #include <utility>
 
 #include "api/batch_access.h"
+#include "api/detail.h"
+#include "api/detail_pipeline.h"
 #include "base/check.h"
 #include "base/limits.h"
 #include "base/reason.h"
 #include "base/served_slots.h"
 #include "base/table_name.h"
 #include "owners/owners.h"
-#include "ram/detail.h"
-#include "ram/detail_pipeline.h"
 #include "value/operation.h"
 #include "value/operation_table.h"
 #include "value/transaction_codec.h"

@@ -1,10 +1,10 @@
 // CommitQueue on a running node. Its decode() is in batch.cc.
 #include <memory>
 
+#include "api/detail_pipeline.h"
 #include "api/node_inside.h"
 #include "api/table_access.h"
 #include "api/write_grouper.h"
-#include "ram/detail_pipeline.h"
 
 namespace ram {
 

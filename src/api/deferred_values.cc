@@ -2,9 +2,9 @@
 #include <optional>
 #include <string>
 
+#include "api/detail.h"
 #include "changes/block.h"
 #include "changes/watches.h"
-#include "ram/detail.h"
 
 namespace ram {
 

@@ -1,5 +1,5 @@
 // The part of ram::Detail that needs a running node.
-#include "ram/detail.h"
+#include "api/detail.h"
 
 #include <utility>
 

@@ -3,7 +3,7 @@
 
 #include <memory>
 
-#include "ram/detail.h"
+#include "api/detail.h"
 #include "store/store_slot.h"
 
 namespace ram {

@@ -5,7 +5,7 @@
 
 #include "api/batch_access.h"
 #include "api/collection_access.h"
-#include "ram/detail.h"
+#include "api/detail.h"
 #include "value/arguments.h"
 #include "value/collections/field_ttl.h"
 #include "value/collections/hash.h"

@@ -1,7 +1,7 @@
 // The edits of lists in a Batch.
 #include <algorithm>
 
-#include "ram/detail.h"
+#include "api/detail.h"
 #include "ram/list.h"
 #include "value/arguments.h"
 #include "value/collections/list.h"

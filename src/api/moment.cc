@@ -9,6 +9,7 @@
 #include <type_traits>
 
 #include "api/batch_access.h"
+#include "api/detail.h"
 #include "api/hashed_lookups.h"
 #include "api/moment_access.h"
 #include "api/moment_inside.h"
@@ -18,7 +19,6 @@
 #include "machine/attempt.h"
 #include "machine/shard_table.h"
 #include "ram/attempt.h"
-#include "ram/detail.h"
 #include "ram/export.h"
 #include "store/reading.h"
 #include "store/store_slot.h"

@@ -102,7 +102,7 @@ struct [[gnu::visibility("hidden")]] Node::Inside {
   Passage passage(Reads asked, std::string_view table, std::string_view key) const;
   template <class Keys>
   Passage passage(Reads asked, std::string_view table, const Keys& keys) const;
-  // As readable_keys() in ram/detail_pipeline.h. A hash with overdue fields is not readable, and
+  // As readable_keys() in api/detail_pipeline.h. A hash with overdue fields is not readable, and
   // their removal is left to the caller, which knows the fields that it needs.
   // Sets `hashes` to those of the keys in the store of `reading`, if any key is readable.
   uint64_t readable(Reads asked, std::string_view table, std::span<const std::string_view> keys,

@@ -11,6 +11,7 @@
 
 #include "api/attempt_inside.h"
 #include "api/call_waiter.h"
+#include "api/detail_pipeline.h"
 #include "api/hashed_lookups.h"
 #include "api/moment_access.h"
 #include "api/moment_inside.h"
@@ -22,7 +23,6 @@
 #include "machine/record.h"
 #include "node/expiry/overdue_keys.h"
 #include "node/reads/pending_range.h"
-#include "ram/detail_pipeline.h"
 #include "ram/node.h"
 #include "store/reading.h"
 #include "value/cell.h"

@@ -1,8 +1,9 @@
-// All that ram's own server and the NIF need of a node beyond include/ram. It is the only header of
-// this layer that they may include. It is not installed, and may change in any release.
+// What ram's own server and the NIF need of a node beyond include/ram. Of this layer they may
+// include only this header, detail.h and detail_pipeline.h. These are not installed, and may change
+// in any release.
 //
 // libram.so exports these functions for libram-server.so. The tests of resp link
-// resp/testing/fake_node.cc instead. New declarations go here, not into the installed ram/detail.h.
+// resp/testing/fake_node.cc instead.
 //
 // As thread-safe as the arguments.
 #pragma once

@@ -4,8 +4,8 @@
 #include <random>
 
 #include "api/collection_access.h"
+#include "api/detail.h"
 #include "base/random.h"
-#include "ram/detail.h"
 #include "value/arguments.h"
 #include "value/collections/set.h"
 

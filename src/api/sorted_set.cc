@@ -4,7 +4,7 @@
 #include <cmath>
 
 #include "api/collection_access.h"
-#include "ram/detail.h"
+#include "api/detail.h"
 #include "value/answer.h"
 #include "value/arguments.h"
 #include "value/collections/sorted_set.h"

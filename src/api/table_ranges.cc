@@ -3,10 +3,10 @@
 #include <memory>
 #include <utility>
 
+#include "api/detail.h"
 #include "api/table_access.h"
 #include "api/table_inside.h"
 #include "ram/attempt.h"
-#include "ram/detail.h"
 #include "ram/detail_coroutines.h"
 #include "ram/node.h"
 #include "value/tables/ordered_tables.h"

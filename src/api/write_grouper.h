@@ -15,11 +15,11 @@
 #include <utility>
 #include <vector>
 
+#include "api/detail_pipeline.h"
 #include "base/headroom_buffer.h"
 #include "channels/subscriptions.h"
 #include "node/writes/write_group.h"
 #include "ram/batch.h"
-#include "ram/detail_pipeline.h"
 #include "ram/status.h"
 
 namespace ram {

@@ -14,7 +14,7 @@
 #include <thread>
 #include <vector>
 
-#include "ram/detail_pipeline.h"
+#include "api/detail_pipeline.h"
 #include "tests/api/test_cluster.h"
 
 namespace ram {

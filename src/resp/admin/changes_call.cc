@@ -6,10 +6,10 @@
 #include <string>
 #include <utility>
 
+#include "api/detail.h"
 #include "api/server_port.h"
 #include "base/reason.h"
 #include "changes/change_page.h"
-#include "ram/detail.h"
 #include "resp/exec/transaction.h"
 #include "resp/push/change_reply.h"
 #include "resp/registry/request_slots.h"

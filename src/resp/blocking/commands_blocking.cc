@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "ram/detail.h"
+#include "api/detail.h"
 #include "resp/blocking/block_on_keys.h"
 #include "resp/blocking/pop_group.h"
 #include "resp/data/floats.h"

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <bit>
 
+#include "api/detail.h"
 #include "base/limits.h"
-#include "ram/detail.h"
 #include "resp/protocol/numbers.h"
 #include "value/strings/byte_kernels.h"
 #include "value/strings/patch.h"

@@ -5,11 +5,11 @@
 #include <string>
 #include <utility>
 
+#include "api/detail.h"
 #include "base/glob.h"
 #include "base/limits.h"
 #include "base/random.h"
 #include "ram/attempt.h"
-#include "ram/detail.h"
 #include "resp/data/edits.h"
 #include "resp/data/result_memory.h"
 #include "resp/data/scan_args.h"

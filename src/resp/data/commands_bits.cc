@@ -5,10 +5,10 @@
 #include <utility>
 #include <vector>
 
+#include "api/detail.h"
 #include "api/server_port.h"
 #include "base/ascii.h"
 #include "base/limits.h"
-#include "ram/detail.h"
 #include "resp/data/bits.h"
 #include "resp/data/edits.h"
 #include "resp/data/ranges.h"

@@ -5,8 +5,8 @@
 #include <optional>
 #include <utility>
 
+#include "api/detail.h"
 #include "ram/attempt.h"
-#include "ram/detail.h"
 #include "resp/data/expiry_args.h"
 #include "resp/registry/command_table.h"
 #include "resp/registry/stream.h"

@@ -6,7 +6,7 @@
 #include <optional>
 #include <string>
 
-#include "ram/detail.h"
+#include "api/detail.h"
 #include "resp/data/collections.h"
 #include "resp/data/common_replies.h"
 #include "resp/data/geo.h"

@@ -3,8 +3,8 @@
 #include <optional>
 #include <string>
 
+#include "api/detail.h"
 #include "ram/attempt.h"
-#include "ram/detail.h"
 #include "resp/data/collections.h"
 #include "resp/data/common_replies.h"
 #include "resp/data/edits.h"

@@ -5,9 +5,9 @@
 #include <optional>
 #include <string>
 
+#include "api/detail.h"
 #include "api/server_port.h"
 #include "base/limits.h"
-#include "ram/detail.h"
 #include "resp/data/common_replies.h"
 #include "resp/data/edits.h"
 #include "resp/registry/command_table.h"

@@ -4,9 +4,9 @@
 #include <string_view>
 #include <utility>
 
+#include "api/detail.h"
 #include "base/text.h"
 #include "ram/attempt.h"
-#include "ram/detail.h"
 #include "resp/data/common_replies.h"
 #include "resp/data/edits.h"
 #include "resp/registry/bootstrap.h"

@@ -2,8 +2,8 @@
 #include <algorithm>
 #include <string>
 
+#include "api/detail.h"
 #include "base/limits.h"
-#include "ram/detail.h"
 #include "ram/list.h"
 #include "resp/data/common_replies.h"
 #include "resp/data/list_pops.h"

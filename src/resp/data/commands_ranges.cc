@@ -1,7 +1,7 @@
 // GETRANGE SUBSTR SETRANGE: parts of a value.
 #include <string>
 
-#include "ram/detail.h"
+#include "api/detail.h"
 #include "resp/data/common_replies.h"
 #include "resp/data/edits.h"
 #include "resp/data/ranges.h"

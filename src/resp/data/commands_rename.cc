@@ -2,9 +2,9 @@
 #include <optional>
 #include <string>
 
+#include "api/detail.h"
 #include "base/ascii.h"
 #include "base/limits.h"
-#include "ram/detail.h"
 #include "resp/data/collections.h"
 #include "resp/data/edits.h"
 #include "resp/registry/bootstrap.h"

@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "ram/detail.h"
+#include "api/detail.h"
 #include "resp/data/collections.h"
 #include "resp/data/edits.h"
 #include "resp/data/expiry_args.h"

@@ -2,8 +2,8 @@
 #include <optional>
 #include <random>
 
+#include "api/detail.h"
 #include "base/random.h"
-#include "ram/detail.h"
 #include "resp/data/collections.h"
 #include "resp/data/common_replies.h"
 #include "resp/data/element_replies.h"

@@ -4,7 +4,7 @@
 #include <optional>
 #include <utility>
 
-#include "ram/detail.h"
+#include "api/detail.h"
 #include "resp/data/collections.h"
 #include "resp/data/common_replies.h"
 #include "resp/data/element_replies.h"

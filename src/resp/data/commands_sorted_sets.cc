@@ -4,7 +4,7 @@
 #include <cstdlib>
 #include <optional>
 
-#include "ram/detail.h"
+#include "api/detail.h"
 #include "resp/data/collections.h"
 #include "resp/data/common_replies.h"
 #include "resp/data/pop_count.h"

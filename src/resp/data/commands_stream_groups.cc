@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
+#include "api/detail.h"
 #include "ram/attempt.h"
-#include "ram/detail.h"
 #include "resp/data/common_replies.h"
 #include "resp/data/streams.h"
 #include "resp/registry/command_help.h"

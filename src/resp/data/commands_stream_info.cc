@@ -4,7 +4,7 @@
 #include <optional>
 #include <string>
 
-#include "ram/detail.h"
+#include "api/detail.h"
 #include "resp/data/streams.h"
 #include "resp/registry/command_help.h"
 #include "resp/registry/command_table.h"

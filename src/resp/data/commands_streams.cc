@@ -3,8 +3,8 @@
 #include <optional>
 #include <string>
 
+#include "api/detail.h"
 #include "base/limits.h"
-#include "ram/detail.h"
 #include "resp/data/streams.h"
 #include "resp/registry/command_table.h"
 #include "resp/registry/missing_options.h"

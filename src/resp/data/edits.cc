@@ -2,8 +2,8 @@
 
 #include <utility>
 
+#include "api/detail.h"
 #include "base/limits.h"
-#include "ram/detail.h"
 #include "resp/protocol/words.h"
 #include "value/keys/key_events.h"
 

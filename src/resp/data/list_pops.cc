@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "ram/detail.h"
+#include "api/detail.h"
 #include "value/answer.h"
 #include "value/collections/list.h"
 

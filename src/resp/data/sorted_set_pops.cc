@@ -1,6 +1,6 @@
 #include "resp/data/sorted_set_pops.h"
 
-#include "ram/detail.h"
+#include "api/detail.h"
 #include "resp/protocol/scores.h"
 #include "value/answer.h"
 #include "value/arguments.h"

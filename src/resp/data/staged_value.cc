@@ -4,10 +4,10 @@
 #include <random>
 #include <utility>
 
+#include "api/detail.h"
 #include "api/server_port.h"
 #include "base/hex.h"
 #include "base/limits.h"
-#include "ram/detail.h"
 #include "resp/registry/run_memory.h"
 #include "value/keys/generic.h"
 #include "value/keys/key_events.h"

@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "ram/detail.h"
+#include "api/detail.h"
 #include "resp/data/streams.h"
 #include "resp/registry/missing_options.h"
 #include "resp/registry/stream.h"

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <charconv>
 
+#include "api/detail.h"
 #include "base/limits.h"
-#include "ram/detail.h"
 #include "value/arguments.h"
 #include "value/streams/stream.h"
 

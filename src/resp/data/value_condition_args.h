@@ -8,8 +8,8 @@
 #include <string>
 #include <string_view>
 
+#include "api/detail.h"
 #include "base/ascii.h"
-#include "ram/detail.h"
 #include "resp/registry/calls.h"
 #include "value/arguments.h"
 #include "value/strings/value_condition.h"

@@ -4,9 +4,9 @@
 #include <optional>
 #include <vector>
 
+#include "api/detail.h"
 #include "base/check.h"
 #include "base/limits.h"
-#include "ram/detail.h"
 #include "resp/registry/key_words.h"
 #include "value/collections/hash_fields.h"
 #include "value/collections/inline_collection.h"

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "api/detail.h"
 #include "api/server_port.h"
 #include "base/check.h"
-#include "ram/detail.h"
 #include "resp/exec/capture.h"
 #include "resp/exec/import_transaction.h"
 #include "resp/exec/script_commands.h"

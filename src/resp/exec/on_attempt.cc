@@ -5,11 +5,11 @@
 #include <utility>
 #include <variant>
 
+#include "api/detail.h"
 #include "base/ascii.h"
 #include "base/check.h"
 #include "base/limits.h"
 #include "ram/attempt.h"
-#include "ram/detail.h"
 #include "resp/registry/command_table.h"
 #include "resp/registry/key_words.h"
 #include "resp/registry/run_memory.h"

@@ -8,9 +8,9 @@
 #include <string_view>
 #include <utility>
 
+#include "api/detail.h"
 #include "api/server_port.h"
 #include "base/limits.h"
-#include "ram/detail.h"
 #include "resp/registry/key_words.h"
 #include "resp/registry/request_slots.h"
 

@@ -5,8 +5,8 @@
 #include <utility>
 #include <vector>
 
+#include "api/detail.h"
 #include "base/waiter.h"
-#include "ram/detail.h"
 #include "resp/exec/await.h"
 #include "resp/exec/script_runner.h"
 #include "resp/exec/staged_upload.h"

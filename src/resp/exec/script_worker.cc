@@ -8,13 +8,13 @@
 #include <thread>
 #include <utility>
 
+#include "api/detail.h"
 #include "base/ascii.h"
 #include "base/limits.h"
 #include "base/random.h"
 #include "base/reason.h"
 #include "base/served_slots.h"
 #include "base/waiter.h"
-#include "ram/detail.h"
 #include "resp/exec/await.h"
 #include "resp/protocol/numbers.h"
 #include "value/tables/function_tables.h"

@@ -12,9 +12,9 @@
 #include <cstdint>
 #include <utility>
 
+#include "api/detail.h"
 #include "ram/attempt.h"
 #include "ram/batch.h"
-#include "ram/detail.h"
 
 namespace ram::resp {
 

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "ram/detail.h"
+#include "api/detail.h"
 
 namespace ram::resp {
 

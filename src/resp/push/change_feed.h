@@ -32,7 +32,7 @@ class ChangeFeed {
   Status poll();
   // The position in the history after the latest change.
   Place end() const { return node_.place(); }
-  // As Watch::replay(), with deferred values (ram/detail.h). Requires: is_open().
+  // As Watch::replay(), with deferred values (api/detail.h). Requires: is_open().
   Result<Place> read(const Place& after, const std::function<bool(const Change&)>& each) const {
     return watch_->replay(after, each);
   }

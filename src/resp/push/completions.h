@@ -23,11 +23,11 @@
 #include <utility>
 #include <vector>
 
+#include "api/detail_pipeline.h"
 #include "api/server_port.h"
 #include "base/function_ref.h"
 #include "base/limits.h"
 #include "ram/batch.h"
-#include "ram/detail_pipeline.h"
 #include "ram/message.h"
 #include "ram/status.h"
 #include "resp/protocol/reply.h"

@@ -5,9 +5,9 @@
 #include <utility>
 #include <vector>
 
+#include "api/detail.h"
 #include "base/limits.h"
 #include "base/listener_limit.h"
-#include "ram/detail.h"
 #include "resp/protocol/reply.h"
 #include "resp/push/change_reply.h"
 

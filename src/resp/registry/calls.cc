@@ -2,8 +2,8 @@
 
 #include <string>
 
+#include "api/detail.h"
 #include "ram/attempt.h"
-#include "ram/detail.h"
 #include "resp/registry/command.h"
 #include "value/collections/views.h"
 

@@ -8,8 +8,8 @@
 #include <utility>
 
 #include "access/users.h"
+#include "api/detail.h"
 #include "base/table_name.h"
-#include "ram/detail.h"
 #include "resp/protocol/dump_format.h"
 #include "value/keys/key_events.h"
 #include "value/tables/function_tables.h"

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "ram/detail.h"
+#include "api/detail.h"
 #include "resp/protocol/dump_part.h"
 #include "resp/session/dump_keys.h"
 #include "resp/session/dump_rows.h"

@@ -17,7 +17,7 @@
 #include <string_view>
 #include <vector>
 
-#include "ram/detail_pipeline.h"
+#include "api/detail_pipeline.h"
 #include "ram/node.h"
 #include "resp/push/completions.h"
 #include "resp/push/fifo.h"

@@ -5,9 +5,9 @@
 #include <new>
 #include <utility>
 
+#include "api/detail.h"
 #include "api/server_port.h"
 #include "base/check.h"
-#include "ram/detail.h"
 #include "resp/data/common_replies.h"
 #include "resp/exec/on_attempt.h"
 #include "resp/exec/turn_timer.h"

@@ -2,10 +2,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "api/detail_pipeline.h"
 #include "api/server_port.h"
 #include "base/check.h"
 #include "base/limits.h"
-#include "ram/detail_pipeline.h"
 #include "resp/registry/bootstrap.h"
 #include "resp/registry/command_table.h"
 #include "resp/registry/key_words.h"

@@ -5,6 +5,7 @@
 #include <iterator>
 #include <utility>
 
+#include "api/detail_pipeline.h"
 #include "api/frozen_keys.h"
 #include "api/server_port.h"
 #include "api/write_grouper.h"
@@ -12,7 +13,6 @@
 #include "base/shard_admin.h"
 #include "changes/page.h"
 #include "node/report/verdict.h"
-#include "ram/detail_pipeline.h"
 #include "ram/reservation.h"
 #include "resp/testing/fake_cluster.h"
 

@@ -1,5 +1,4 @@
-// Reads and writes in bulk, for the pipelines of ram's own server. Programs must not use this
-// header: it can change in any release.
+// Reads and writes in bulk, for the pipelines of ram's own server. See server_port.h.
 #pragma once
 
 #include <chrono>

@@ -1,5 +1,4 @@
-// Internal calls that ram's own server needs beyond the public interface. Programs must not use
-// this header: it can change in any release.
+// Internal calls on batches, moments, watches and attempts. See server_port.h.
 //
 // As thread-safe as the arguments.
 #pragma once
