@@ -71,7 +71,7 @@ void check_survey(const Read& all) {
     if (!surveyor.add(words).ok()) return;
     (void)users.add({.words = words});
     (void)shards.step(words, "b");
-    (void)ram::cli::translate_logged(words, /*is_snapshot=*/true);
+    (void)ram::cli::translate_logged(words);
   }
   (void)shards.has_slots(ram::kAllSlots);
   (void)shards.dropped_by({"a"}, /*with_users=*/true);

@@ -227,7 +227,7 @@ function showResources({members}) {
 
 function showFigures({status, members, pulse}) {
   const [, calls, , p50, p99] = pulse.at(-1) ?? [0, 0, 0, 0, 0];
-  // Nodes inside programs have no server to report on, and ram 0.2 reports nothing.
+  // Nodes inside programs have no server to report on.
   const reporting = members.filter((member) => member.state !== 'silent' && member.clients >= 0);
   const sum = (field) => reporting.reduce((all, member) => all + member[field], 0);
   const scope = reporting.length < members.length ? `, ${reporting.length} of ${members.length} nodes` : '';
@@ -250,7 +250,7 @@ function showFigures({status, members, pulse}) {
   ]);
 }
 
-// [mood, words]. A shard that runs ram 0.4 reports no health.
+// [mood, words].
 function shardHealthOf({health, health_reason: reason, silent, differs}) {
   if (health === 'down') return ['bad', `down: ${reason}`];
   if (silent) return ['bad', 'silent'];

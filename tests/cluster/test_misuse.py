@@ -93,18 +93,18 @@ class CommandLine(OneLine):
                            "--listen", f"127.0.0.1:{port}", "--http-listen", f"127.0.0.1:{port}",
                            words=("--http-listen: ", "--listen"))
 
-    def test_an_older_node_is_named_as_such(self):
-        with socket.create_server(("127.0.0.1", 0)) as older:
+    def test_another_server_is_named_as_such(self):
+        with socket.create_server(("127.0.0.1", 0)) as other:
             def answer():
-                with older.accept()[0] as asking:
+                with other.accept()[0] as asking:
                     while asking.recv(1000):
                         asking.sendall(b"-ERR unknown command 'RAM.RAISE'\r\n")
             thread = threading.Thread(target=answer)
             thread.start()
-            code, _, error = nodes.run("raise", f"127.0.0.1:{older.getsockname()[1]}")
+            code, _, error = nodes.run("raise", f"127.0.0.1:{other.getsockname()[1]}")
             thread.join()
         self.assertEqual(code, FAILED)
-        self.assert_one_line(error, "of an older version")
+        self.assert_one_line(error, "is not a ram node")
 
     def test_listening_beyond_loopback_is_refused(self):
         self.assert_misuse("serve", "--cluster-listen", "0.0.0.0:7379", words=("--insecure",))

@@ -93,10 +93,6 @@ class Revisions(Case):
         self.ram("dump", "--data-dir", directory, "--output", self.file)
         self.assertTrue(token + 2 * JUMP < token_at(self.restored()) < PRINTABLE)
 
-    def test_a_held_level_is_named(self):
-        self.assertIn("fencing tokens start over", self.restored("--hold-level", 4,
-                                                                 file=OLD_DUMP).log())
-
     def test_shards_rise_after_one_loss_and_after_a_total_loss(self):
         deployment = self.enterContext(shards.Deployment(1)).start("a", "b", "c")
         keys = [deployment.key_in(name) for name in "abc"]

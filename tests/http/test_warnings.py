@@ -27,7 +27,7 @@ ALERTS_WITHOUT_A_CODE = {"RamReservationsDelayWrites", "RamClockDistrusted"}
 FACTS = "node health clock state shard cluster after data tables members"
 WARNINGS = {
     "migration": "migration-stalled", "import": "import-mode", "level": "upgrade-pending",
-    "scans": "upgrade-pending", "memory": "memory-low memory-full", "disk": "disk-full not-durable",
+    "memory": "memory-low memory-full", "disk": "disk-full not-durable",
     "reads": "member-impaired", "writes": "member-impaired writes-delayed",
     "note": "writes-delayed",
     "tls-cert": "certificate-expiring certificate-expired", "joining": "joining",

@@ -14,6 +14,7 @@
 #include "base/timeouts.h"
 #include "cli/admin/status_report.h"
 #include "cli/client/client_address.h"
+#include "cli/client/failure.h"
 #include "cli/client/resp_client.h"
 #include "cli/common/flags.h"
 #include "cli/common/verb.h"
@@ -54,9 +55,7 @@ std::unique_ptr<RespClient> connect_to_node(const std::string& verb, const Opera
 int fail_with_reply(const std::string& verb, const Status& error, std::string_view advice = "") {
   const Reason reason = reason_of(error);
   if (reason == Reason::kUnknownCommand) {
-    return fail(kFailed, verb,
-                "the node that was asked is of an older version and cannot do this; ask one of a "
-                "newer version");
+    return fail(kFailed, verb, "the server" + std::string(kIsNoNode));
   }
   return fail(kFailed, verb,
               error.message() + std::string(reason == Reason::kOtherPlainError ? advice : ""));
@@ -86,25 +85,6 @@ int ask(const std::string& verb, const OperationFlags& flags,
   const Result<RespValue> reply = client->call(words);
   if (!reply.ok()) return fail_with_reply(verb, reply.status());
   return finish(verb, printable(done.empty() ? reply->text : done) + "\n");
-}
-
-// A node before 0.6 leaves without asking its leader. Returns a dead voter if the others might lose
-// their quorum then; empty: they do not. Its reply does not say whether a standby may take a vote.
-std::string dead_voter_beside_old_node(const RespValue& status, const RespValue& members) {
-  const std::string& version = status.field("version").text;
-  const bool is_old = version.starts_with("0.") && version.find('.', 2) == 3 && version < "0.6";
-  if (!is_old || status.field("state").text != "ok" || status.field("role").text == "standby")
-    return {};
-  int64_t lead = -1;  // of the running voters that remain, over the dead ones
-  std::string dead;
-  for (const RespValue& member : members.items) {
-    const std::string& role = member.field("role").text;
-    const bool is_dead = member.field("state").text == member_state_name(MemberState::kSilent);
-    if (role != "voter") continue;
-    lead += is_dead ? -1 : 1;
-    if (is_dead) dead = member.field("name").text;
-  }
-  return lead == 0 ? dead : "";
 }
 
 // Whether the word that was typed as an address is more likely the name of a member.
@@ -137,14 +117,6 @@ int run_leave(const OperationFlags& flags, bool address_given) {
   if (client == nullptr) return code;
   const Result<RespValue> status = client->call({"RAM.STATUS"});
   if (!status.ok()) return fail(kFailed, "leave", status.status().message());
-  if (const Result<RespValue> members = client->call({"RAM.MEMBERS"}); members.ok()) {
-    if (const std::string dead = dead_voter_beside_old_node(*status, *members); !dead.empty()) {
-      return fail(
-          kFailed, "leave",
-          "the cluster would lose its quorum, because voter " + printable(dead) +
-              " is unreachable; start that node, or remove it with `ram evict`, and try again");
-    }
-  }
   client->set_timeout(StatusReport(*status, {}).leave_timeout() + kPatience);
   if (const auto reply = client->call({"RAM.LEAVE"}); !reply.ok()) {
     return fail(kFailed, "leave", reply.status().message());

@@ -26,7 +26,7 @@ access::Rules rules_of_user(const Definitions& definitions, const DefinitionName
   return found == definitions.end() ? access::Rules() : rules_in(found->second);
 }
 
-// The hashes that `default` has from the node's file. A node of 0.4.0 may have stored some of them.
+// The hashes that `default` has from the node's file.
 std::set<std::string> file_passwords(const ShardDefinitions& shard) {
   const std::vector<std::string> listed = rules_of_user(shard.listed, default_user()).passwords;
   std::set<std::string> hashes(listed.begin(), listed.end());
@@ -35,22 +35,10 @@ std::set<std::string> file_passwords(const ShardDefinitions& shard) {
 }
 
 // A node with a password file refuses `reset` alone for `default`.
-std::vector<std::string> default_user_command(const DefinitionsCopy& copy,
-                                              const std::string& text) {
-  if (copy.is_stored) {
-    // `nopass` lets the reset pass. Adding a password and removing it again ends `nopass`.
-    const std::string hash(64, '0');
-    return definition_command(default_user(), "nopass #" + hash + " !" + hash + " " + text);
-  }
-  // Any password that both have may be from the file, so only the others are touched.
-  access::Rules wanted = rules_in(text);
-  std::string rules = "resetkeys resetchannels alldbs clearselectors ";
-  for (const std::string& hash : rules_of_user(copy.current.listed, default_user()).passwords) {
-    if (std::erase(wanted.passwords, hash) == 0) rules += "!" + hash + " ";
-  }
-  std::vector<std::string> words = definition_command(default_user(), rules + wanted.text());
-  std::erase(words, "reset");
-  return words;
+std::vector<std::string> default_user_command(const std::string& text) {
+  // `nopass` lets the reset pass. Adding a password and removing it again ends `nopass`.
+  const std::string hash(64, '0');
+  return definition_command(default_user(), "nopass #" + hash + " !" + hash + " " + text);
 }
 
 // Libraries are deleted first, because two may not share a function's name. The connection's own
@@ -90,22 +78,15 @@ DefinitionName own_user(const ShardClient& client) {
   return name.empty() ? default_user() : DefinitionName{DefinitionKind::kUser, name};
 }
 
-Definitions ShardDefinitions::all(bool stored) const {
+Definitions ShardDefinitions::stored() const {
   Definitions definitions = listed;
-  if (stored && knows_stored()) definitions[default_user()] = stored_default;
+  if (!stored_default.empty()) definitions[default_user()] = stored_default;
   return definitions;
 }
 
 bool ShardDefinitions::has_other_password_file(const ShardDefinitions& other) const {
-  return knows_stored() && stored_default == other.stored_default &&
+  return !stored_default.empty() && stored_default == other.stored_default &&
          file_passwords(*this) != file_passwords(other);
-}
-
-bool ShardDefinitions::may_have_file_password_missing_in(const ShardDefinitions& other) const {
-  std::set<std::string> hashes = file_passwords(*this);
-  const access::Rules theirs = rules_of_user(other.listed, default_user());
-  for (const std::string& hash : theirs.passwords) hashes.erase(hash);
-  return !hashes.empty();
 }
 
 Status read_definitions(RespClient& node, DefinitionKind kind, ShardDefinitions& found) {
@@ -129,10 +110,8 @@ Status read_definitions(RespClient& node, DefinitionKind kind, ShardDefinitions&
   // This comes last, so that a caller without the right to it still has the list.
   if (kind == DefinitionKind::kUser) {
     const Result<RespValue> stored = node.call({"RAM.SHARD", "DEFAULTRULES"});
-    if (!stored.ok() && !is_plain_error(reason_of(stored.status()))) {
-      return classify_shard_error(node, stored.status());
-    }
-    if (stored.ok()) found.stored_default = stored->text;
+    if (!stored.ok()) return classify_shard_error(node, stored.status());
+    found.stored_default = stored->text;
   }
   return {};
 }
@@ -185,7 +164,7 @@ Status DefinitionsCopy::check_not_locked_out(const ShardClient& client) const {
 }
 
 Status DefinitionsCopy::apply(const ShardClient& client, std::vector<std::string>& done) const {
-  const DefinitionChanges all = changes_between(current.all(is_stored), wanted);
+  const DefinitionChanges all = changes_between(current.stored(), wanted);
   std::multimap<int, const DefinitionChanges::value_type*> changes;
   for (const auto& change : all) {
     const bool is_permanent =
@@ -196,8 +175,7 @@ Status DefinitionsCopy::apply(const ShardClient& client, std::vector<std::string
   Result<RespClient> leader = client.connect(leader_address(shard));
   if (!leader.ok()) return about_shard(shard.name, leader.status());
   // Without this guard, a slow repair could bring back a user after another repair has finished.
-  const bool is_guarded = is_lost && current.knows_stored();
-  if (is_guarded) {
+  if (is_lost) {
     const Status guarded = leader->call({"RAM.SHARD", "RESTORE"}).status();
     if (is_access_error(reason_of(guarded))) return classify_shard_error(*leader, guarded);
     if (!guarded.ok()) return Status::unavailable(guarded.message());
@@ -205,13 +183,13 @@ Status DefinitionsCopy::apply(const ShardClient& client, std::vector<std::string
   for (const auto& [rank, change] : changes) {
     const auto& [name, text] = *change;
     const std::vector<std::string> words = name == default_user()
-                                               ? default_user_command(*this, text.value_or(""))
+                                               ? default_user_command(text.value_or(""))
                                                : definition_command(name, text);
     const Status why =
-        send_change(*leader, words, is_guarded && name.kind == DefinitionKind::kLibrary);
+        send_change(*leader, words, is_lost && name.kind == DefinitionKind::kLibrary);
     if (!why.ok()) {
       // A second repair that has finished first makes the guard refuse, which is no failure.
-      const bool is_overtaken = is_guarded && has_self_by_now(client, shard);
+      const bool is_overtaken = is_lost && has_self_by_now(client, shard);
       return {is_overtaken ? Code::kUnavailable : why.code(),
               "cannot change " + name.text() + " in shard " + shard.name + ": " + why.message()};
     }

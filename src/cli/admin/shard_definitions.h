@@ -18,15 +18,12 @@ namespace ram::cli {
 // would store them, and editing the file would no longer revoke them.
 struct ShardDefinitions {
   Definitions listed;
-  std::string stored_default;  // the rules without those passwords; empty at a node of 0.4.0
+  std::string stored_default;  // the rules without those passwords; empty if they were not read
 
-  bool knows_stored() const { return !stored_default.empty(); }
-  // With `stored`, `default` has its stored rules if they are known.
-  Definitions all(bool stored) const;
+  // Like `listed`, but `default` has its stored rules.
+  Definitions stored() const;
   // Whether both are known to have different password files.
   bool has_other_password_file(const ShardDefinitions& other) const;
-  // Whether `default` has a password that it lacks in `other`, and that may be from the file.
-  bool may_have_file_password_missing_in(const ShardDefinitions& other) const;
 };
 
 // Adds those of one kind to `found`.
@@ -39,8 +36,7 @@ Result<ShardDefinitions> read_definitions(const ShardClient& client, const Shard
 struct DefinitionsCopy {
   ShardRow shard;  // the `own` row of its leader's report
   ShardDefinitions current;
-  Definitions wanted;
-  bool is_stored = true;  // `wanted` has the stored rules of `default`, not those of ACL LIST
+  Definitions wanted;     // with the stored rules of `default`, not those of ACL LIST
   bool is_lost = false;   // the shard has no `self`, and each change must expect that
 
   // Fails if the user of `client` could not finish its work after the copy.

@@ -172,16 +172,7 @@ Result<std::vector<DefinitionsCopy>> plan_sync(const ShardClient& client,
       failed.insert(shard.name);
       continue;
     }
-    const bool is_stored = source.knows_stored() && current->knows_stored();
-    if (!is_stored && source.may_have_file_password_missing_in(*current)) {
-      return Status::invalid(
-          "nothing was changed: user default has a password in shard " + name +
-          " that it lacks in shard " + shard.name +
-          ", and with a node of 0.4.0 the copy could store a password of --password-file, which "
-          "editing the file would not revoke. Make the password files equal, and add any other "
-          "password with printf '>%s' PASSWORD | ram shard each -x ADDRESS -- ACL SETUSER default");
-    }
-    copies.push_back({shard.report->own, *current, source.all(is_stored), is_stored});
+    copies.push_back({shard.report->own, *current, source.stored()});
     if (Status bad = copies.back().check_not_locked_out(client); !bad.ok()) return bad;
     if (current->has_other_password_file(source)) {
       note("shard sync", "shard " + shard.name + " has another --password-file than shard " + name +
@@ -267,7 +258,7 @@ int run_shard_sync(const ShardClient& client, const ShardArguments& arguments) {
   const int printed = finish(kVerb, lines);
   // A user that was deleted everywhere meanwhile may have been copied after its deletion.
   const Result<ShardDefinitions> now = read_definitions(client, found->report->own);
-  if (!now.ok() || now->all(/*stored=*/true) != source->all(/*stored=*/true)) {
+  if (!now.ok() || now->stored() != source->stored()) {
     note(kVerb, now.ok() ? "the definitions of shard " + name + " have changed meanwhile"
                          : now.status().message());
     failed.insert(name);

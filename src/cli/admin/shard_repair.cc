@@ -29,21 +29,12 @@ Status want_common_definitions(const ShardClient& client, const node::RepairInpu
   const bool has_started = !std::ranges::all_of(sources, is_waiting);
   if (has_started) std::erase_if(sources, is_waiting);
   if (!has_started) notes.add("no shard can list its functions; load them again");
-  std::vector<ShardDefinitions> found;
-  copy.is_stored = copy.current.knows_stored();
+  std::vector<Definitions> all;
   for (const ShardRow& source : sources) {
-    Result<ShardDefinitions> read = read_definitions(client, source, has_started);
+    const Result<ShardDefinitions> read = read_definitions(client, source, has_started);
     if (!read.ok()) return read.status();
-    copy.is_stored = copy.is_stored && read->knows_stored();
-    found.push_back(std::move(*read));
+    all.push_back(read->stored());
   }
-  if (!copy.is_stored && found.front().may_have_file_password_missing_in(copy.current)) {
-    notes.add("with a node of 0.4.0, shard " + copy.shard.name +
-              " stores each password of user default that its own --password-file lacks; editing "
-              "a file does not revoke those");
-  }
-  std::vector<Definitions> all(found.size());
-  for (size_t i = 0; i < found.size(); ++i) all[i] = found[i].all(copy.is_stored);
   std::set<DefinitionName> differing;
   copy.wanted = common_definitions(all, differing);
   for (const DefinitionName& user : {default_user(), own_user(client)}) {

@@ -11,7 +11,6 @@
 #include <vector>
 
 #include "access/password.h"
-#include "base/level.h"
 #include "base/text.h"
 #include "cli/admin/shard_commands.h"
 #include "cli/admin/shard_repair.h"
@@ -134,13 +133,7 @@ class ShardRestore {
       const Status refused = node->call({"RAM.SHARD", "RESTORE"}).status();
       if (refused.ok()) return node;
       const Status why = classify_shard_error(*node, refused);
-      if (report->table.self) return Status::unavailable(why.message());
-      if (!is_plain_error(reason_of(why))) return why;
-      return Status::invalid(
-          "it cannot be restored (" + why.message() +
-          "); upgrade its nodes to ram 0.5, or run ram shard repair --accept-loss and then ram "
-          "load --shard " +
-          row.name);
+      return report->table.self ? Status::unavailable(why.message()) : why;
     };
     return {connect, client_.timeout(), [this](const std::string& why) { notes_.add(why); }};
   }
@@ -186,7 +179,6 @@ class ShardRestore {
     return Status::unavailable("shard " + name + " is being restored");
   }
 
-  // Below level 5, the revision rises only when the shard begins to serve.
   Status raise_revision(const ShardRow& row, const ShardRequest& request) const {
     Result<RespClient> leader = client_.connect(leader_address(row));
     if (!leader.ok()) return leader.status();
@@ -195,8 +187,7 @@ class ShardRestore {
     // An earlier run may have raised it further, and the request then has no effect.
     const bool is_above = static_cast<uint64_t>(status->field("revision").integer) >
                           request.change.revision_floor.value;
-    if (is_above || status->field("level").integer < static_cast<int64_t>(kLevelFive)) return {};
-    return client_.send(row, request);
+    return is_above ? Status() : client_.send(row, request);
   }
 
   // Returns the number of writes.

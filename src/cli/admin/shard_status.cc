@@ -149,10 +149,12 @@ ShardSummary summarize_shard(const ShardClient& client, const FoundShard& found)
 // Each as in "app (missing)". Rules and sources are not shown.
 std::vector<std::string> describe_differences(const ShardDefinitions& first,
                                               const ShardDefinitions& other) {
-  const bool is_stored = first.knows_stored() && other.knows_stored();
-  const Definitions expected = first.all(is_stored);
+  // A user may have the right to ACL LIST, but not to the stored rules of `default`.
+  const bool has_stored = !first.stored_default.empty() && !other.stored_default.empty();
+  const Definitions expected = has_stored ? first.stored() : first.listed;
+  const Definitions found = has_stored ? other.stored() : other.listed;
   std::vector<std::string> names;
-  for (const auto& [name, text] : changes_between(expected, other.all(is_stored))) {
+  for (const auto& [name, text] : changes_between(expected, found)) {
     std::string how = !text ? "missing" : expected.contains(name) ? "changed" : "extra";
     if (text && name.kind == DefinitionKind::kSetting && expected.contains(name)) {
       how = "'" + *text + "', not '" + expected.at(name) + "'";

@@ -35,9 +35,9 @@ Result<std::vector<Slot>> count(const ShardClient& client) {
     if (!is_plain_error(reason_of(reply.status()))) return reply.status();
     const Result<bool> is_on = is_in_cluster_mode(*node);
     if (!is_on.ok()) return is_on.status();
-    return Status::unavailable(
-        client.typed() + " cannot count keys by slot; " +
-        (*is_on ? "upgrade it to ram 0.5" : "restart it with --redis-cluster (ram 0.5 or later)"));
+    if (*is_on) return reply.status();
+    return Status::unavailable(client.typed() +
+                               " cannot count keys by slot; restart it with --redis-cluster");
   }
   std::vector<Slot> slots;
   for (const RespValue& row : reply->items) {

@@ -201,11 +201,6 @@ int run_status(const StatusFlags& flags) {
   if (!flags.check && !flags.wait) {
     return finish("status", flags.json ? report->json() : report->table());
   }
-  if (!flags.fail_on.empty() && !report->reports_codes()) {
-    return fail(kFailed, "status",
-                "--fail-on needs health codes, which " + flags.address +
-                    " does not report because it is older than ram 0.5; omit the flag there");
-  }
   return print_check(flags, *report);
 }
 

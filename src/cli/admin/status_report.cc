@@ -97,10 +97,6 @@ std::optional<HealthCode> find_health_code(std::string_view name) {
   return std::nullopt;
 }
 
-bool StatusReport::Fields::has(std::string_view name) const {
-  return std::ranges::count(fields_, name, &std::pair<std::string, RespValue>::first) > 0;
-}
-
 StatusReport::Fields::Fields(const RespValue& map) {
   for (size_t i = 0; i + 1 < map.items.size(); i += 2) {
     fields_.emplace_back(map.items[i].text, map.items[i + 1]);
@@ -153,36 +149,6 @@ void StatusReport::Fields::write(JsonWriter& json) const {
 
 StatusReport::StatusReport(const RespValue& status, const RespValue& members) : status_(status) {
   for (const RespValue& member : members.items) members_.emplace_back(member);
-  complete_health();
-}
-
-// Nodes before 0.3 report no health, and as leaders they tell their followers nothing about the
-// other members. The state and the list of members fill those gaps.
-void StatusReport::complete_health() {
-  const std::string state = status_.text("state");
-  if (state.empty()) return;
-  if (status_.text("health").empty()) {
-    status_.set("health", serves() ? "ok" : "down");
-    status_.set("health_reason", serves() ? "" : "this node is in state " + state);
-  }
-  std::string names;
-  size_t unreachable = 0;
-  for (const Fields& member : members_) {
-    if (member.text("role") != "voter" || member.text("state") != "silent") continue;
-    names.append(unreachable++ == 0 ? "" : ", ").append(member.text("name"));
-  }
-  const bool is_minor = allows_restart();
-  if (unreachable == 0 || (health() != Health::kOk && !is_minor)) return;
-  const auto prepend = [this](std::string_view field, const std::string& first, const char* then) {
-    const std::string rest = status_.text(field);
-    status_.set(field, rest.empty() ? first : first + then + rest);
-  };
-  status_.set("health", "degraded");
-  prepend("health_reason",
-          unreachable == 1 ? "voter " + names + " is unreachable"
-                           : "voters " + names + " are unreachable",
-          "; ");
-  if (reports_codes()) prepend("health_codes", "voter-unreachable", ",");
 }
 
 Health StatusReport::health() const {
@@ -223,18 +189,10 @@ bool StatusReport::advice_explains_wait() const {
 }
 
 bool StatusReport::allows_restart() const {
-  if (reports_codes()) {
-    return health() == Health::kDegraded &&
-           std::ranges::all_of(codes(), [](const std::string& code) {
-             return code == "memory-full" || code == "not-durable" ||
-                    code == "certificate-expired" || is_note(code);
-           });
-  }
-  constexpr std::string_view kMemoryIsFull = "memory is full";
-  const std::string reasons = status_.text("health_reason");
-  if (!reasons.starts_with("the cluster is not durable")) return reasons == kMemoryIsFull;
-  const size_t next = reasons.find("; ");
-  return next == std::string::npos || reasons.substr(next + 2) == kMemoryIsFull;
+  return health() == Health::kDegraded && std::ranges::all_of(codes(), [](const std::string& code) {
+           return code == "memory-full" || code == "not-durable" || code == "certificate-expired" ||
+                  is_note(code);
+         });
 }
 
 std::string StatusReport::health_line() const {
@@ -269,8 +227,7 @@ Status StatusReport::set_leaders_answer(const RespValue& status, const RespValue
   }
   // The checks and the JSON must see a note that the table shows.
   const std::string delayed(health_code_name(HealthCode::kWritesDelayed));
-  if (reports_codes() && !leaders_delay_notes_.empty() &&
-      std::ranges::count(codes(), delayed) == 0) {
+  if (!leaders_delay_notes_.empty() && std::ranges::count(codes(), delayed) == 0) {
     const auto append = [this](std::string_view field, std::string_view separator,
                                const std::string& last) {
       std::string all = status_.text(field);
@@ -283,7 +240,6 @@ Status StatusReport::set_leaders_answer(const RespValue& status, const RespValue
   }
   members_.clear();
   for (const RespValue& member : members.items) members_.emplace_back(member);
-  complete_health();
   return {};
 }
 
@@ -296,14 +252,6 @@ std::string StatusReport::members_from() const {
   if (!leaders_name_.empty()) return "as the leader " + leaders_name_ + " knows them";
   if (trouble_.empty()) return "";
   return "as " + status_.text("name") + " knows them; " + trouble_;
-}
-
-std::string StatusReport::own_orders() const {
-  std::string names;
-  for (const Fields& member : members_) {
-    if (member.number("own_order") != 0) names += (names.empty() ? "" : ", ") + member.text("name");
-  }
-  return names;
 }
 
 // Scripts match this layout with grep, so it stays as it is.
@@ -377,13 +325,6 @@ std::string StatusReport::summary() const {
   if (status_.number("import_tables") > 0) row("import", import_line());
   if (const std::string held = status_.text("level_waits_for"); !held.empty()) {
     row("level", status_.text("level") + "; the upgrade is not finalized: " + held);
-  }
-  if (const std::string own = own_orders(); !own.empty()) {
-    const bool has_none = status_.text("level") == "0";
-    row("scans",
-        has_none
-            ? "must stay on one node until the format level is raised and each node has restarted"
-            : "must stay on one node until these nodes have restarted: " + own);
   }
   if (!status_.text("memory_bytes_max").empty()) row("memory", memory_taken());
   if (uses_disks()) row("disk", disk_line());

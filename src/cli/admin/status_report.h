@@ -49,8 +49,6 @@ class StatusReport {
   void set_tables(TableSizes tables) { tables_ = std::move(tables); }
 
   Health health() const;
-  // Nodes before 0.5 report none.
-  bool reports_codes() const { return status_.has("health_codes"); }
   // Those of all reasons and notes.
   std::vector<std::string> codes() const;
   struct Advice {
@@ -81,7 +79,6 @@ class StatusReport {
   class Fields {
    public:
     explicit Fields(const RespValue& map);
-    bool has(std::string_view name) const;
     // Empty and 0 if there is no such field.
     std::string text(std::string_view name) const;
     int64_t number(std::string_view name) const;
@@ -94,7 +91,6 @@ class StatusReport {
     std::vector<std::pair<std::string, RespValue>> fields_;
   };
 
-  void complete_health();
   std::string summary() const;
   // Those that have a place in this line of the summary, with `before` in front; empty: none.
   std::string counts_of(std::string_view line, std::string_view before) const;
@@ -108,8 +104,6 @@ class StatusReport {
   std::string how_reads_are_answered() const;
   std::string members_table() const;
   std::string members_from() const;
-  // Whose keys are in an order of their own; empty: nobody's.
-  std::string own_orders() const;
   // It is no member yet.
   static bool joins(const Fields& member);
   // How long a member's lease lasts, or why it has none.

@@ -30,7 +30,7 @@ RespValue status_of(int64_t voters) {
                 text("members"),   number(voters), text("voters"),  number(voters),
                 text("revision"),  number(12),     text("applied"), number(20),
                 text("commit"),    number(20),     text("version"), text("0.1.0"),
-                text("uptime_ms"), number(61'000)});
+                text("uptime_ms"), number(61'000), text("health"),  text("ok")});
 }
 
 RespValue member(const std::string& name, int64_t leader, int64_t since_ms = 61'000) {
@@ -48,24 +48,6 @@ RespValue follower() {
 RespValue leader(std::string id, std::string role) {
   return array({text("name"), text("n1"), text("role"), text(std::move(role)), text("id"),
                 text(std::move(id))});
-}
-
-TEST(StatusReport, WhoseKeysHaveAnotherOrderIsNamed) {
-  RespValue two = member("n2", 0), three = member("n3", 0);
-  EXPECT_THAT(StatusReport(status_of(3), array({member("n1", 1), two, three})).table(),
-              Not(HasSubstr("scans")));
-  for (RespValue* one : {&two, &three}) {
-    one->items.push_back(text("own_order"));
-    one->items.push_back(number(1));
-  }
-  EXPECT_THAT(
-      StatusReport(status_of(3), array({member("n1", 1), two, three})).table(),
-      HasSubstr("scans    must stay on one node until these nodes have restarted: n2, n3\n"));
-  RespValue before = status_of(3);
-  before.items.push_back(text("level"));
-  before.items.push_back(number(0));
-  EXPECT_THAT(StatusReport(before, array({member("n1", 1), two, three})).table(),
-              HasSubstr("scans    must stay on one node until the format level is raised"));
 }
 
 TEST(StatusReport, TheTableSaysHowTheNodeAndItsClusterAre) {
@@ -330,18 +312,6 @@ TEST(StatusReport, NamesOfOthersAreTextAndNothingElse) {
   EXPECT_THAT(report.table(), HasSubstr("\nузел-1    leader  up "));
   EXPECT_THAT(report.table(), HasSubstr("\nn\\x1b[2J  voter   up "));
   EXPECT_THAT(report.json(), HasSubstr("\"n\\u001b[2J\""));
-}
-
-TEST(StatusReport, TheHealthOfAnOlderNodeComesFromItsStateAndTheLeadersMembers) {
-  StatusReport report(follower(), array({member("n1", 1), member("n2", 0)}));
-  EXPECT_EQ(report.health_line(), "ok");
-  const RespValue dead =
-      array({text("name"), text("n3"), text("role"), text("voter"), text("state"), text("silent")});
-  ASSERT_TRUE(report.set_leaders_answer(leader("id-n1", "leader"), array({dead})).ok());
-  EXPECT_EQ(report.health_line(), "degraded: voter n3 is unreachable");
-  EXPECT_THAT(report.json(), HasSubstr("\"health\": \"degraded\""));
-  EXPECT_EQ(StatusReport(array({text("state"), text("no-quorum")}), array({dead})).health(),
-            Health::kDown);
 }
 
 TEST(StatusReport, ARestartIsAllowedByCodes) {

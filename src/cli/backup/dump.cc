@@ -190,7 +190,7 @@ bool is_refusal_of_shard(RespClient& node, Reason refusal) {
 bool is_only_shard(RespClient& node) {
   const Result<bool> may_be = is_in_cluster_mode(node);
   if (!may_be.ok() || !*may_be) return false;
-  // An unsharded cluster and version 0.4.0 answer ERR. No other failure means "no".
+  // An unsharded cluster answers ERR. No other failure means "no".
   const Status started = node.call({"RAM.DUMP", "START", "SHARD", "DEFINITIONS"}).status();
   return !is_plain_error(reason_of(started));
 }

@@ -164,9 +164,6 @@ Result<StartedPart> start_part_at(const ShardClient& client, const std::string& 
   if (!node.ok()) return node.status();
   Result<RespValue> reply = stale ? node->call({"RAM.READS", "stale"}) : RespValue();
   if (reply.ok()) reply = node->call({"RAM.DUMP", "START", "SHARD", "DEFINITIONS"});
-  if (reason_of(reply.status()) == Reason::kWrongArity) {  // version 0.4.0
-    reply = node->call({"RAM.DUMP", "START", "SHARD"});
-  }
   while (reply.ok()) {
     reply = node->call({"RAM.DUMP", "NEXT"});
     if (!reply.ok() || (reply->kind == RespValue::Kind::kText && reply->text.empty())) continue;
@@ -254,10 +251,6 @@ Status dump_shards(const ShardClient& client, bool stale, const DumpOutput& outp
     const auto source = [&](const DumpOutput& part) { return read_dump(started->node, part); };
     if (Status added = joiner.add(started->part, source, output); !added.ok())
       return about_shard(self.name, added);
-    if (started->part.settings.empty()) {
-      note("dump", "the settings of shard " + self.name +
-                       " are not in this dump, because its node is older than ram 0.5");
-    }
     if (!stale) std::ranges::copy(started->part.rivals, std::back_inserter(rivals));
     slot = stale ? kSlotCount : self.range.end;
   }

@@ -34,8 +34,6 @@ constexpr ReplyPattern kReplyPatterns[] = {
     {Reason::kWrongType, "WRONGTYPE"},
     {Reason::kExecAborted, "EXECABORT"},
     {Reason::kUnknownCommand, "ERR", "unknown command"},
-    {Reason::kSyntaxError, "ERR syntax error"},
-    {Reason::kWrongArity, "ERR wrong number of arguments"},
     {Reason::kNoSuchLibrary, "ERR Library not found"},
     {Reason::kNoPasswordSet, "ERR", "called without any password"},
     {Reason::kNeedsUpgrade, "ERR", " on all nodes"},

@@ -15,6 +15,10 @@
 
 namespace ram::cli {
 
+// Completes a sentence about a server that does not know one of ram's own commands.
+inline constexpr std::string_view kIsNoNode =
+    " is not a ram node; write a node's client address (--listen)";
+
 // `error` is an error reply, without its leading '-'. The result is never kNone.
 Reason classify_reply(std::string_view error);
 // Whether the reply says, in the words of Redis or of any proxy, that the command does not exist.

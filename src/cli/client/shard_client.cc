@@ -33,10 +33,7 @@ Status shard_error(const Status& failure, std::string message) {
 }
 
 Result<ShardReport> report_of(RespClient& node) {
-  Result<RespValue> reply = node.call({"RAM.SHARD", "REPORT", "CALLS"});
-  if (reason_of(reply.status()) == Reason::kWrongArity) {  // version 0.4.0
-    reply = node.call({"RAM.SHARD", "REPORT"});
-  }
+  const Result<RespValue> reply = node.call({"RAM.SHARD", "REPORT", "CALLS"});
   if (!reply.ok()) return classify_shard_error(node, reply.status());
   std::optional<ShardReport> report = resp::decode_shard_report(reply->text);
   if (report) return std::move(*report);
@@ -48,7 +45,7 @@ Result<ShardReport> report_of(RespClient& node) {
 Status classify_shard_error(const RespClient& node, const Status& failure) {
   const Reason reason = reason_of(failure);
   if (reason == Reason::kUnknownCommand) {
-    return shard_error(failure, node.address() + " has no shards; upgrade all nodes to ram 0.4");
+    return shard_error(failure, node.address() + std::string(kIsNoNode));
   }
   // These replies are written for the operator, and are shown without their first word.
   const bool is_quoted = is_plain_error(reason) || reason == Reason::kClusterDown;

@@ -5,7 +5,6 @@
 #include <string_view>
 #include <vector>
 
-#include "base/level.h"
 #include "base/text.h"
 #include "cli/client/client_address.h"
 #include "cli/common/cluster_nodes.h"
@@ -65,12 +64,6 @@ Status AnyMember::enter_shard(RespClient& node, const RespValue& status) {
   const int64_t served = member_field(status, "shard_slots").integer;
   if (served == 0) {
     return Status::unavailable(node.address() + " serves no slots; see ram shard status");
-  }
-  // Nodes of version 0.4 refuse RAM.IMPORT in a shard.
-  if (member_field(status, "level").integer < static_cast<int64_t>(kLevelFour)) {
-    return Status::invalid("shard " + shard +
-                           " cannot follow a running Redis yet; finish its upgrade with ram raise, "
-                           "or load an RDB file");
   }
   if (!slots_) {
     const Result<SlotRange> slots = served == kSlotCount ? kAllSlots : ask_shard_slots(node);

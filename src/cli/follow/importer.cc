@@ -144,7 +144,7 @@ Status Importer::take(const SourceCommand& command) {
 }
 
 Status Importer::take_part(resp::Words words) {
-  const std::optional<Translation> translation = translate_logged(words, /*is_snapshot=*/false);
+  const std::optional<Translation> translation = translate_logged(words);
   std::vector<std::string_view> translated;
   if (translation) {
     if (!translation->left_out.empty()) leave_out(std::string(translation->left_out));

@@ -111,8 +111,7 @@ Status Feed::translate(const FileCommand& command, bool in_dump) {
 }
 
 Status Feed::send_logged(FileCommand command, bool in_dump, uint64_t next) {
-  const std::optional<Translation> translation =
-      translate_logged(command.words, is_snapshot_ || in_dump);
+  const std::optional<Translation> translation = translate_logged(command.words);
   if (!translation) return send(command, in_dump, next);
   const std::vector<std::string_view> words(translation->command.begin(),
                                             translation->command.end());

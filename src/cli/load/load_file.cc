@@ -146,17 +146,6 @@ Status check_kept(const DumpCheck& dump, LoadTarget& target) {
                          "them, load it again without --from");
 }
 
-Status check_takes_bags(LoadTarget& target) {
-  const std::vector<std::string_view> ask = {"RAM.STATUS"};
-  RespValue status;
-  if (Status asked = target.run("0", ask, status); !asked.ok()) return asked;
-  uint64_t level = 0;  // version 0.1 does not say
-  for (size_t i = 0; i + 1 < status.items.size(); i += 2) {
-    if (status.items[i].text == "level") level = static_cast<uint64_t>(status.items[i + 1].integer);
-  }
-  return check_level_for_bags(level);
-}
-
 // One pass over a file, into a cluster or into one shard.
 struct FilePass {
   FilePass(const LoadFlags& flags, LoadTarget::Connect connect, LoadTarget::Tell tell)
@@ -202,11 +191,6 @@ int send_file(const LoadFlags& flags, const LoadSource& source, const Survey* kn
   const auto refuse = [&](const Status& why) { return refuse_file(flags, progress, why); };
   LoadTarget& target = pass.target;
   progress.clear();
-  // Before anything is written, if the file could be surveyed. Otherwise at the dump's head.
-  bool is_level_checked = known != nullptr && known->has_bags;
-  if (Status fits = is_level_checked ? check_takes_bags(target) : Status(); !fits.ok()) {
-    return refuse(fits);
-  }
   if (Status begun = begin_pass(flags, known, target, pass.from, pass.stream, pass.shard);
       !begun.ok()) {
     return fail("load", pass.named(begun));
@@ -245,9 +229,6 @@ int send_file(const LoadFlags& flags, const LoadSource& source, const Survey* kn
     const FileCommand command = position.step(next);
     if (Status bad = pass.dump.step(position, next.words, command.words); !bad.ok()) {
       return halted(Halt::kBadDump, bad);
-    }
-    if (pass.dump.has_bags() && !std::exchange(is_level_checked, true)) {
-      if (Status fits = check_takes_bags(target); !fits.ok()) return halted(Halt::kBadDump, fits);
     }
     if (position.in_dump() && is_doubtful_nopass(next.words)) pass.last_users.doubt_nopass();
     if (progress.due()) {

@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "base/ascii.h"
-#include "resp/data/streams.h"
 #include "resp/protocol/numbers.h"
 #include "resp/rdb/key_commands.h"
 #include "resp/rdb/payload.h"
@@ -150,13 +149,10 @@ Command with_capped_counter(Words words, size_t from, std::string_view option) {
   return command;
 }
 
-// Redis 7.0 and ram 0.3 let XSETID go below the id of a deleted entry. Version 0.3 lacks FORCE, so
-// it is left out where a snapshot has a stream that does not need it.
-Command set_last_id(Words words, bool is_snapshot) {
+// Redis 7.0 and ram 0.3 let XSETID go below the id of a deleted entry, which needs FORCE here.
+Command set_last_id(Words words) {
   Command command = with_capped_counter(words, 3, "ENTRIESADDED");
-  const bool is_consistent = words.size() == 7 && is_word(words[5], "MAXDELETEDID") &&
-                             resp::parse_stream_id(words[6]) <= resp::parse_stream_id(words[2]);
-  if (!is_snapshot || !is_consistent) command.emplace_back("FORCE");
+  command.emplace_back("FORCE");
   return command;
 }
 
@@ -168,14 +164,14 @@ std::optional<Translation> if_changed(Words words, Command command) {
 }  // namespace logged
 }  // namespace
 
-std::optional<Translation> translate_logged(resp::Words words, bool is_snapshot) {
+std::optional<Translation> translate_logged(resp::Words words) {
   if (words.size() < 2) return std::nullopt;
   const auto is = [&words](std::string_view name) { return is_word(words[0], name); };
   if (is("HSETEX")) return logged::set_fields(words);
   if (is("LPOP") || is("RPOP") || is("ZPOPMIN") || is("ZPOPMAX"))
     return logged::trim_for_pop(words);
   if (is("XADD") || is("XTRIM")) return logged::add_or_trim(words);
-  if (is("XSETID")) return logged::if_changed(words, logged::set_last_id(words, is_snapshot));
+  if (is("XSETID")) return Translation{.command = logged::set_last_id(words)};
   if (is("XGROUP") || is("XCLAIM")) {
     const std::string_view option = is("XGROUP") ? "ENTRIESREAD" : "RETRYCOUNT";
     return logged::if_changed(words, logged::with_capped_counter(words, 5, option));

@@ -20,8 +20,7 @@ struct Translation {
   std::string_view left_out = {};
 };
 
-// Empty if `words` need no translation, or have none. `is_snapshot`: they come from a dump or an
-// RDB file, not from a log.
-std::optional<Translation> translate_logged(resp::Words words, bool is_snapshot);
+// Empty if `words` need no translation, or have none.
+std::optional<Translation> translate_logged(resp::Words words);
 
 }  // namespace ram::cli

@@ -6,7 +6,6 @@
 
 #include "access/password.h"
 #include "base/ascii.h"
-#include "base/level.h"
 #include "base/load_table.h"
 #include "base/revision_floor.h"
 #include "cli/common/wall_clock.h"
@@ -66,13 +65,6 @@ bool Survey::counts(const CommandPlace& position) const {
   if (position.number() >= until) return false;
   const auto next = discarded.lower_bound(position.number());
   return next == discarded.end() || next->second > position.number();
-}
-
-Status check_level_for_bags(uint64_t level) {
-  if (level >= static_cast<uint64_t>(kLevelFive)) return {};
-  return Status::invalid(
-      "this dump has a bag of ram_ets, which needs format level 5, and the cluster has level " +
-      std::to_string(level) + "; first run ram 0.6 or later on all nodes, without --hold-level");
 }
 
 Status DumpCheck::step(const CommandPlace& position, resp::Words command, resp::Words words) {
@@ -175,7 +167,6 @@ Survey Surveyor::finish(const SourceInfo& source) {
   if (position_.in_transaction()) survey_.until = position_.transaction();
   survey_.time = dump_.time();
   survey_.whole = dump_.is_whole() && !source.is_cut;
-  survey_.has_bags = dump_.has_bags();
   survey_.damage = dump_.end().message();
   return std::move(survey_);
 }

@@ -76,7 +76,6 @@ struct Survey {
   // Set if the file is a dump of ram.
   std::string time;  // empty: not a dump
   bool whole = false;
-  bool has_bags = false;
   uint64_t revision = 0;  // 0: it has none
   // What is wrong with a file that can be read to its end all the same. Empty: nothing.
   std::string damage;
@@ -90,9 +89,6 @@ struct Survey {
   bool counts(const CommandPlace& position) const;
 };
 
-// Returns kInvalid if a cluster at `level` may have members that would misread Erlang's bags.
-Status check_level_for_bags(uint64_t level);
-
 // Checks, one command at a time, whether the input is a dump and matches its header and trailer.
 class DumpCheck {
  public:
@@ -105,7 +101,6 @@ class DumpCheck {
 
   const std::string& time() const { return time_; }  // empty: not a dump
   bool is_whole() const { return has_tail_; }
-  bool has_bags() const { return version_ == resp::kDumpVersionOfBags; }
   // The number of keys without a TTL in each table of the dump.
   const std::map<std::string, uint64_t>& lasting_keys() const { return lasting_keys_; }
   // Makes lasting_keys() count only those of `slots`.

@@ -186,20 +186,6 @@ Result<uint64_t> LoadTarget::begin_restore(const std::string& source, SlotRange 
   return 1;
 }
 
-Status LoadTarget::drop_unknown_force(std::string_view table, resp::Words& words) {
-  if (words.size() < 4 || words.back() != "FORCE" || to_upper(words[0]) != "XSETID") return {};
-  if (!knows_force_.has_value()) {
-    // Every version refuses this, for its first invalid option. It needs no other permission.
-    const std::array<std::string_view, 6> probe = {"XSETID", words[1],       "0",
-                                                   "FORCE",  "ENTRIESADDED", "-1"};
-    RespValue reply;
-    if (Status asked = run(table, probe, reply); !asked.ok()) return asked;
-    knows_force_ = reply.reason != Reason::kSyntaxError;
-  }
-  if (!*knows_force_) words = words.first(words.size() - 1);
-  return {};
-}
-
 Status LoadTarget::write(std::string_view table, resp::Words words, std::string position,
                          std::string origin) {
   return add_write(table, words, fixed_position(std::move(position)), std::move(origin));
@@ -207,7 +193,6 @@ Status LoadTarget::write(std::string_view table, resp::Words words, std::string 
 
 Status LoadTarget::add_write(std::string_view table, resp::Words words, LazyPosition position,
                              std::string origin) {
-  if (Status asked = drop_unknown_force(table, words); !asked.ok()) return asked;
   const resp::Command& command = *resp::find_command(words);
   Write write{.table = std::string(table),
               .name = is_user(words) ? "user " + printable(words[2]) : to_upper(command.name),

@@ -155,8 +155,6 @@ class LoadTarget final : public LoadSink {
   // Returns kDone if the reply is a success, or an error of the command itself.
   Verdict judge(const RespValue& reply);
 
-  // Removes FORCE from an XSETID if the node runs version 0.3, which lacks it.
-  Status drop_unknown_force(std::string_view table, resp::Words& words);
   Status read_mark(RespValue& found);
   Status add_write(std::string_view table, resp::Words words, LazyPosition position,
                    std::string origin);
@@ -180,7 +178,6 @@ class LoadTarget final : public LoadSink {
   std::unique_ptr<RespClient> node_;
   bool is_refused_ = false;  // the last transaction as a whole, for the reason in why_
   bool answered_ = false;    // until then, the address may not be a ram node
-  std::optional<bool> knows_force_;
   Status why_;
   bool imports_ = false;
   bool is_replaced_ = false;

@@ -7,7 +7,6 @@
 
 #include "access/users.h"
 #include "api/server_port.h"
-#include "base/level.h"
 #include "base/named_thread.h"
 #include "base/revision_floor.h"
 #include "base/table_name.h"
@@ -174,18 +173,6 @@ DumpBootstrap::Step DumpBootstrap::step() {
     }
   }
   if (!std::exchange(takes_part_, true) && options_.file.time.empty()) check_file();
-  if (status->level == 0) {
-    options_.give_up(
-        "a cluster cannot bootstrap from a dump with --hold-level; start all nodes without that "
-        "flag");
-    return Step::kOver;
-  }
-  const Status fits =
-      options_.file.survey.has_bags ? check_level_for_bags(status->level) : Status();
-  if (!fits.ok()) {
-    options_.give_up(fits.message());
-    return Step::kOver;
-  }
   if (text.empty()) return say_dump({}, 0);
   std::optional<BootstrapState> state = decode_bootstrap_state(text);
   if (!state) {
@@ -340,14 +327,6 @@ DumpBootstrap::Step DumpBootstrap::load(uint64_t revision) {
 }
 
 DumpBootstrap::Committed DumpBootstrap::raise_revision(uint64_t revision) {
-  if (const Result<NodeStatus> status = node_.status();
-      status.ok() && status->level < static_cast<uint64_t>(kLevelFive)) {
-    say(Severity::kWarning,
-        "revisions and fencing tokens start over, because the cluster is below format level 5; to "
-        "keep "
-        "them rising, restore with ram 0.6 or later on all nodes, and without --hold-level");
-    return Committed::kDone;
-  }
   const Revision floor = options_.file.survey.revision_floor();
   Batch ask;
   ask.put(kBootstrapTable, kFloorKey, std::to_string(floor.value));

@@ -126,8 +126,7 @@ Status ShardWatch::on_failure(const Status& failure) {
                           is_access_error(reason) || is_plain_error(reason);
   if (is_lasting && refusal_.code() != Code::kInvalid) {
     refusal_ = reason == Reason::kUnknownCommand
-                   ? reworded(failure, addresses_.front() +
-                                           " does not know RAM.CHANGES; upgrade it to ram 0.6")
+                   ? reworded(failure, addresses_.front() + std::string(kIsNoNode))
                    : failure;
   }
   node_.reset();
