@@ -32,7 +32,7 @@ class PasswordFile : public testing::Test {
 TEST_F(PasswordFile, IsReadAsPeopleSaveIt) {
   for (const std::string_view text :
        {"one\ntwo"sv, "one\ntwo\n"sv, "one\r\ntwo\r\n"sv, "# of clients\none\n  #old\ntwo"sv,
-        "\xef\xbb\xbfone\r\n\r\ntwo\n\n"sv, "\xff\xfeo\0n\0e\0\r\0\n\0t\0w\0o\0"sv}) {
+        "\xef\xbb\xbfone\r\n\r\ntwo\n\n"sv}) {
     const auto passwords = read(text);
     ASSERT_TRUE(passwords.ok()) << passwords.status().message();
     EXPECT_EQ(*passwords, (Passwords{"one", "two"}));
@@ -59,7 +59,8 @@ TEST_F(PasswordFile, SaysWhatIsWrongWithIt) {
   EXPECT_EQ(wrong(""), " is empty; write a password on its first line");
   EXPECT_EQ(wrong("\r\n\n  \t\n"), " is empty; write a password on its first line");
   EXPECT_EQ(wrong("# secret\n"), " has no password: lines that begin with # are comments");
-  EXPECT_EQ(wrong("pw\0"sv), " is not a text file: it contains zero bytes");
+  EXPECT_EQ(wrong("pw\0"sv),
+            " contains zero bytes, so it is binary, UTF-16 or UTF-32; save it as UTF-8 text");
   EXPECT_EQ(wrong(std::string(70'000, 'x')), " has more than 65536 bytes; is it the right file?");
   EXPECT_EQ(read_passwords("/nowhere/at/all").status().message(),
             "/nowhere/at/all cannot be read: No such file or directory");

@@ -5,58 +5,26 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <cstdint>
 #include <cstring>
 #include <span>
-#include <utility>
+
+#include "base/text.h"
 
 namespace ram {
 namespace {
 
-constexpr std::string_view kLittleMark = "\xFF\xFE";
-constexpr std::string_view kBigMark = "\xFE\xFF";
+// Characters that word processors and web pages insert, and that look like a space or are
+// invisible.
+constexpr std::array<std::string_view, 7> kUnusualSpaces = {"\u00A0", "\u2002", "\u2003", "\u2007",
+                                                            "\u2009", "\u202F", "\u3000"};
+constexpr std::array<std::string_view, 4> kZeroWidthCharacters = {"\u00AD", "\u200B", "\u2060",
+                                                                  kUtf8Mark};
 
-void append_utf8(std::string& text, uint32_t sign) {
-  const auto add = [&text](uint32_t byte) { text.push_back(static_cast<char>(byte)); };
-  const auto add_rest = [&add, sign](int shift) { add(0x80 | ((sign >> shift) & 0x3F)); };
-  if (sign < 0x80) return add(sign);
-  if (sign < 0x800) {
-    add(0xC0 | (sign >> 6));
-  } else if (sign < 0x10000) {
-    add(0xE0 | (sign >> 12));
-    add_rest(6);
-  } else {
-    add(0xF0 | (sign >> 18));
-    add_rest(12);
-    add_rest(6);
-  }
-  add_rest(0);
-}
-
-// Converts UTF-16 to UTF-8. Fails with kInvalid if `bytes` is not valid UTF-16.
-Result<std::string> from_utf16(std::string_view bytes, bool little) {
-  const Status broken = Status::invalid("is cut off or damaged UTF-16; save it as UTF-8");
-  if (bytes.size() % 2 != 0) return broken;
-  const auto unit = [bytes, little](size_t at) {
-    const auto first = static_cast<uint8_t>(bytes[at]);
-    const auto second = static_cast<uint8_t>(bytes[at + 1]);
-    return little ? uint32_t{first} | uint32_t{second} << 8
-                  : uint32_t{second} | uint32_t{first} << 8;
-  };
-  std::string text;
-  for (size_t at = 0; at < bytes.size(); at += 2) {
-    uint32_t sign = unit(at);
-    if (sign >= 0xD800 && sign < 0xE000) {
-      at += 2;
-      if (sign >= 0xDC00 || at == bytes.size()) return broken;
-      const uint32_t low = unit(at);
-      if (low < 0xDC00 || low >= 0xE000) return broken;
-      sign = 0x10000 + ((sign - 0xD800) << 10) + (low - 0xDC00);
-    }
-    append_utf8(text, sign);
-  }
-  return text;
+bool has_utf16_mark(std::string_view bytes) {
+  return bytes.starts_with("\xFF\xFE") || bytes.starts_with("\xFE\xFF");
 }
 
 // In UTF-16, a leading ASCII character has a zero byte next to it.
@@ -72,18 +40,21 @@ size_t leading_size(std::string_view text, std::span<const std::string_view> cha
   return 0;
 }
 
+// Whether `text` begins with a character from `first` to `last`, which have the same size.
+bool begins_within(std::string_view text, std::string_view first, std::string_view last) {
+  text = text.substr(0, first.size());
+  return text.size() == first.size() && first <= text && text <= last;
+}
+
 // The size of the character that `text` begins with, if an editor shows nothing for it; else 0.
 size_t invisible_size(std::string_view text) {
   // Windows' `copy a+b` appends 0x1A, and 0xA0 is the no-break space of Latin-1.
   constexpr std::array<std::string_view, 4> kBytes = {"\v", "\f", "\x1A", "\xA0"};
   // Unicode's spaces, joiners and marks of direction.
-  const std::string_view three = text.substr(0, 3);
-  const auto is_within = [three](std::string_view first, std::string_view last) {
-    return three.size() == 3 && first <= three && three <= last;
-  };
-  if (is_within("\xE2\x80\x80", "\xE2\x80\x8F") || is_within("\xE2\x80\xA8", "\xE2\x80\xAF") ||
-      is_within("\xE2\x81\x9F", "\xE2\x81\xAF")) {
-    return three.size();
+  if (begins_within(text, "\xE2\x80\x80", "\xE2\x80\x8F") ||
+      begins_within(text, "\xE2\x80\xA8", "\xE2\x80\xAF") ||
+      begins_within(text, "\xE2\x81\x9F", "\xE2\x81\xAF")) {
+    return 3;
   }
   return leading_size(text, kBytes) + leading_size(text, kUnusualSpaces) +
          leading_size(text, kZeroWidthCharacters);
@@ -131,27 +102,37 @@ std::string_view invisible_character(std::string_view text) {
   return {};
 }
 
+std::string_view lookalike_character(std::string_view text) {
+  for (std::string_view rest = text; !rest.empty(); rest.remove_prefix(1)) {
+    if (begins_within(rest, "\u2018", "\u201F") || rest.starts_with("\u00AB") ||
+        rest.starts_with("\u00BB")) {
+      return "a typographic quote";
+    }
+    if (begins_within(rest, "\u2010", "\u2015") || rest.starts_with("\u2212")) {
+      return "a typographic dash";
+    }
+    if (begins_within(rest, "\uFF01", "\uFF5E") || rest.starts_with("\u3002")) {
+      return "a fullwidth character";
+    }
+  }
+  return invisible_character(text);
+}
+
 bool is_utf16(std::string_view head) {
   const auto has_two_letters = [head](bool little) {
     return is_unmarked_utf16(head, little) && is_unmarked_utf16(head.substr(2), little);
   };
-  return head.starts_with(kLittleMark) || head.starts_with(kBigMark) || has_two_letters(true) ||
-         has_two_letters(false);
+  return has_utf16_mark(head) || has_two_letters(true) || has_two_letters(false);
 }
 
 Result<std::string> plain_text(std::string_view bytes) {
-  std::string decoded;
-  for (const bool little : {true, false}) {
-    const bool marked = bytes.starts_with(little ? kLittleMark : kBigMark);
-    if (!marked && !is_unmarked_utf16(bytes, little)) continue;
-    Result<std::string> text = from_utf16(bytes.substr(marked ? 2 : 0), little);
-    if (!text.ok()) return text.status();
-    decoded = std::move(*text);
-    bytes = decoded;
-    break;
+  // UTF-16 has no zero bytes if none of its characters is in Latin-1.
+  if (has_utf16_mark(bytes)) {
+    return Status::invalid("begins with the byte order mark of UTF-16; save it as UTF-8");
   }
   if (bytes.find('\0') != std::string_view::npos) {
-    return Status::invalid("is not a text file: it contains zero bytes");
+    return Status::invalid(
+        "contains zero bytes, so it is binary, UTF-16 or UTF-32; save it as UTF-8 text");
   }
   return with_plain_lines(bytes);
 }
@@ -187,12 +168,21 @@ Result<std::string> read_text_file(const std::string& path, size_t bytes_max) {
   return bytes.ok() ? plain_text(*bytes) : bytes;
 }
 
+std::string doubtful_encoding(std::string_view secret) {
+  if (utf8_prefix(secret) == secret.size()) return "";
+  return "is not valid UTF-8, and its bytes count as they are; if it is text, save the file as "
+         "UTF-8";
+}
+
 std::string doubtful_comment(std::string_view text) {
   for (size_t number = 1; !text.empty(); ++number) {
     std::string_view line = text.substr(0, text.find('\n'));
     text.remove_prefix(std::min(line.size() + 1, text.size()));
     line.remove_prefix(std::min(line.find_first_not_of(" \t"), line.size()));
     const size_t after = line.find_first_not_of('#');
+    if (const std::string doubt = doubtful_encoding(line); after == 0 && !doubt.empty()) {
+      return "line " + std::to_string(number) + " " + doubt;
+    }
     if (const std::string_view odd = invisible_character(line); after == 0 && !odd.empty()) {
       return "line " + std::to_string(number) + " has " + std::string(odd) +
              ", which counts as part of the password or secret; remove it unless you mean that";

@@ -23,13 +23,6 @@ TEST(SavedText, IsTheSameHoweverItWasSaved) {
   EXPECT_EQ(text_of("one\r\nzwei: \xC3\xB6\r\n"), clean);
   EXPECT_EQ(text_of("one\rzwei: \xC3\xB6\r"), clean);
   EXPECT_EQ(text_of("\xEF\xBB\xBF" + clean), clean);
-  const std::string little = "o\0n\0e\0\r\0\n\0z\0w\0e\0i\0:\0 \0\xF6\0\r\0\n\0"s;
-  EXPECT_EQ(text_of("\xFF\xFE" + little), clean);
-  EXPECT_EQ(text_of(little), clean);
-  const std::string big = "\0o\0n\0e\0\n\0z\0w\0e\0i\0:\0 \0\xF6\0\n"s;
-  EXPECT_EQ(text_of("\xFE\xFF" + big), clean);
-  EXPECT_EQ(text_of(big), clean);
-  EXPECT_EQ(text_of("\xFF\xFE\x3D\xD8\x00\xDE"s), "\xF0\x9F\x98\x80");
   EXPECT_EQ(text_of(""), "");
 }
 
@@ -45,12 +38,33 @@ TEST(SavedText, InvisibleCharactersHideNoCommentOrBlankLine) {
   EXPECT_TRUE(doubtful_comment("a\nnew\uFEFFold\n").starts_with("line 2 has a byte order mark"));
 }
 
-TEST(SavedText, SaysWhatIsNoText) {
-  EXPECT_EQ(text_of("ab\0c"s), "! is not a text file: it contains zero bytes");
-  for (const std::string& broken :
-       {"\xFF\xFE\x41"s, "\xFF\xFE\x3D\xD8"s, "\xFF\xFE\x00\xDE"s, "\xFF\xFE\x3D\xD8\x41\x00"s}) {
-    EXPECT_EQ(text_of(broken), "! is cut off or damaged UTF-16; save it as UTF-8");
+TEST(SavedText, OtherEncodingsAreRefusedWithTheCause) {
+  // The last one is two Chinese characters.
+  for (const std::string& marked :
+       {"\xFF\xFEo\0k\0"s, "\xFE\xFF\0o\0k"s, "\xFF\xFE\xC6\x5B\x01\x78"s}) {
+    EXPECT_EQ(text_of(marked), "! begins with the byte order mark of UTF-16; save it as UTF-8");
   }
+  for (const std::string& bytes : {"o\0k\0"s, "\0o\0k"s, "\0\0\xFE\xFF\0\0\0o"s, "ab\0c"s}) {
+    EXPECT_EQ(text_of(bytes),
+              "! contains zero bytes, so it is binary, UTF-16 or UTF-32; save it as UTF-8 text");
+  }
+}
+
+TEST(SavedText, InvalidUtf8KeepsItsBytesAndGetsAWarning) {
+  const std::string latin1 = "# K\xF6ln\nK\xF6ln\xFF\xFE\n";
+  EXPECT_EQ(text_of(latin1), latin1);
+  EXPECT_EQ(doubtful_comment(latin1),
+            "line 2 is not valid UTF-8, and its bytes count as they are; if it is text, save the "
+            "file as UTF-8");
+}
+
+TEST(SavedText, NamesWhatOnlyLooksLikeAscii) {
+  EXPECT_EQ(lookalike_character("a-'b' \"\u0443\u0437\u0435\u043B\" \u20AC\xE2\x80"), "");
+  EXPECT_EQ(lookalike_character("a\u201Eb"), "a typographic quote");
+  EXPECT_EQ(lookalike_character("\u00ABa"), "a typographic quote");
+  EXPECT_EQ(lookalike_character("a\u2013b"), "a typographic dash");
+  EXPECT_EQ(lookalike_character("a\uFF1A1"), "a fullwidth character");
+  EXPECT_EQ(lookalike_character("a\u00A0b"), "a no-break space");
 }
 
 TEST(SavedText, OfAFileThatCannotBeReadSaysWhy) {

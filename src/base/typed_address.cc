@@ -1,10 +1,9 @@
 #include "base/typed_address.h"
 
 #include <algorithm>
-#include <array>
-#include <utility>
 
 #include "base/ascii.h"
+#include "base/saved_text.h"
 
 namespace ram {
 namespace {
@@ -16,53 +15,6 @@ std::string_view trimmed(std::string_view text) {
   const size_t begin = text.find_first_not_of(kAround);
   if (begin == std::string_view::npos) return {};
   return text.substr(begin, text.find_last_not_of(kAround) - begin + 1);
-}
-
-// Characters that keyboards and word processors substitute for ASCII ones, in UTF-8.
-constexpr std::array<std::pair<std::string_view, std::string_view>, 12> kLookalikes = {{
-    {"\u2018", ""},   // quotes
-    {"\u2019", ""},   //
-    {"\u201c", ""},   //
-    {"\u201d", ""},   //
-    {"\u201e", ""},   //
-    {"\u00a0", " "},  // a no-break space
-    {"\u3000", " "},  // a wide one
-    {"\u200b", ""},   // a zero-width space
-    {"\ufeff", ""},   // a byte order mark
-    {"\u3002", "."},
-    {"\u2010", "-"},
-    {"\u2013", "-"},
-}};
-
-// U+FF01 to U+FF5E are the fullwidth forms of ASCII characters.
-constexpr size_t kWideBytes = 3;
-char narrow(std::string_view rest) {
-  if (rest.size() < kWideBytes || rest[0] != '\xef') return '\0';
-  const int middle = static_cast<unsigned char>(rest[1]);
-  const int last = static_cast<unsigned char>(rest[2]);
-  const int sign = (middle - 0xbc) * 64 + (last - 0x80) + 0x20;
-  const bool wide = (middle == 0xbc || middle == 0xbd) && last >= 0x80 && last < 0xc0;
-  return wide && sign > ' ' && sign <= '~' ? static_cast<char>(sign) : '\0';
-}
-
-std::string in_ascii(std::string_view typed) {
-  std::string text;
-  while (!typed.empty()) {
-    const auto* const found =
-        std::find_if(kLookalikes.begin(), kLookalikes.end(),
-                     [typed](const auto& lookalike) { return typed.starts_with(lookalike.first); });
-    if (found != kLookalikes.end()) {
-      text += found->second;
-      typed.remove_prefix(found->first.size());
-    } else if (const char sign = narrow(typed); sign != '\0') {
-      text += sign;
-      typed.remove_prefix(kWideBytes);
-    } else {
-      text += typed.front();
-      typed.remove_prefix(1);
-    }
-  }
-  return text;
 }
 
 // Returns the HOST:PORT of scheme://user:password@HOST:PORT/path?query.
@@ -108,9 +60,13 @@ std::string advice_for_socket_path(std::string_view usual_port) {
          std::string(usual_port);
 }
 
+std::string advice_for_lookalike(std::string_view typed) {
+  const std::string_view odd = lookalike_character(typed);
+  return odd.empty() ? "" : " has " + std::string(odd) + "; type it again in ASCII";
+}
+
 std::string normalize_typed_address(std::string_view typed, std::string_view usual_port) {
-  const std::string ascii = in_ascii(typed);
-  std::string text(trimmed(authority_of(trimmed(ascii))));
+  std::string text(trimmed(authority_of(trimmed(typed))));
   // "host : 6379" and "host 6379".
   const bool has_colon = text.find(':') != std::string::npos;
   if (const size_t space = text.find(' '); space != std::string::npos && !has_colon) {

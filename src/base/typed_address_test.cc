@@ -12,31 +12,16 @@ TEST(TypedAddress, WhatIsOneStaysAsItIs) {
 }
 
 TEST(TypedAddress, WhatStandsAroundAnAddressIsLeftOut) {
-  for (const char* typed : {"redis://a:1",
-                            "http://a:1",
-                            "redis://user:secret@a:1/0",
-                            "tcp://a:1/",
-                            "rediss://a:1?x=y",
-                            " a:1",
-                            "a:1 ",
-                            "a:1,",
-                            "'a:1'",
-                            "\"a:1\"",
-                            "`a:1`",
-                            "“a:1”",
-                            "„a:1“",
-                            "a : 1",
-                            "a: 1",
-                            "a 1",
-                            "a\u00a01",
-                            "\ufeffa:1",
-                            "a:1\n",
-                            "ａ：１",
-                            "a：1",
-                            "'redis://a:1'"}) {
+  for (const char* typed : {"redis://a:1", "http://a:1", "redis://user:secret@a:1/0", "tcp://a:1/",
+                            "rediss://a:1?x=y", " a:1", "a:1 ", "a:1,", "'a:1'", "\"a:1\"", "`a:1`",
+                            "a : 1", "a: 1", "a 1", "a:1\n", "'redis://a:1'"}) {
     EXPECT_EQ(normalize_typed_address(typed, "9"), "a:1") << typed;
   }
-  EXPECT_EQ(normalize_typed_address("１２７。０．０.1：６３７９", "9"), "127.0.0.1:6379");
+}
+
+TEST(TypedAddress, ACharacterThatLooksLikeAsciiIsNamed) {
+  EXPECT_EQ(advice_for_lookalike("a：1"), " has a fullwidth character; type it again in ASCII");
+  EXPECT_EQ(advice_for_lookalike("'a:1'"), "");
 }
 
 TEST(TypedAddress, WhatIsMissingIsWhatIsUsual) {

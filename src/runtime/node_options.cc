@@ -58,6 +58,9 @@ Result<net::Address> parse_address(const std::string& text, const std::string& w
     return Status::invalid(what + ": " + net::in_quotes(text) + " is not HOST:PORT; write " +
                            meant);
   }
+  if (const std::string advice = advice_for_lookalike(text); !advice.empty()) {
+    return Status::invalid(what + ": " + net::in_quotes(text) + advice);
+  }
   return Status::invalid(what + ": " + address.status().message());
 }
 

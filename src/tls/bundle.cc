@@ -28,12 +28,16 @@ Reader reader_of(const std::string& bytes) {
   return reader;
 }
 
-// Returns the text of a PEM file, in whatever encoding an editor saved it, or nullopt if the file
-// is not PEM.
+// Returns the text of a PEM file, or nullopt if the file is not PEM.
 std::optional<std::string> pem_text(const std::string& bytes) {
   Result<std::string> text = plain_text(bytes);
   if (!text.ok() || text->find("-----BEGIN ") == std::string::npos) return std::nullopt;
   return std::move(*text);
+}
+
+// The error for a file in which nothing was found.
+Status nothing_in(const std::string& bytes, const char* message) {
+  return is_utf16(bytes) ? plain_text(bytes).status() : Status::invalid(message);
 }
 
 // Calls one of OpenSSL's d2i functions. Null: `der` is something else.
@@ -177,7 +181,7 @@ Result<Bundle> read_bundle(const std::string& bytes, const std::string& password
   ERR_clear_error();
   if (!status.ok()) return status;
   if (bundle.certificates.empty()) {
-    return Status::invalid("contains no certificate (PEM, DER, PKCS#7 or PKCS#12)");
+    return nothing_in(bytes, "contains no certificate (PEM, DER, PKCS#7 or PKCS#12)");
   }
   return bundle;
 }
@@ -201,7 +205,7 @@ Result<PrivateKey> read_private_key(const std::string& bytes, const std::string&
   if (!status.ok()) return status;
   if (key != nullptr) return key;
   return source.was_asked ? wrong_password(password)
-                          : Status::invalid("contains no private key (PEM, DER or PKCS#12)");
+                          : nothing_in(bytes, "contains no private key (PEM, DER or PKCS#12)");
 }
 
 bool order_chain(std::vector<Certificate>& certificates, const EVP_PKEY* key) {

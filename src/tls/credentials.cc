@@ -88,6 +88,9 @@ Result<Credentials> read_credentials(const Files& files, Log& log) {
   if (const std::string doubt = doubtful_comment(secrets); !doubt.empty()) {
     log.warning("--" + file_trouble(kSecretOption, files.secrets, doubt).message());
   }
+  if (const std::string doubt = doubtful_encoding(credentials.key_password); !doubt.empty()) {
+    log.warning("--" + file_trouble("tls-key-password-file", files.key_password, doubt).message());
+  }
   warn_if_open("tls-key", files.key, log);
   warn_if_open("tls-key-password-file", files.key_password, log);
   warn_if_open(kSecretOption, files.secrets, log);

@@ -65,6 +65,45 @@ class Credentials(Mistakes):
                 "--tls-ca", self.path(trusted), "--cluster-tls", "required")
 
 
+class Encodings(Credentials):
+    def test_a_file_in_utf_16_is_refused_until_it_is_saved_as_utf_8(self):
+        certificate = self.issue("node")
+        files = {"--config": "max-clients = 77\n", "--password-file": "grüße\n",
+                 "--cluster-secret-file": SECRET, "--tls-cert": certificate,
+                 "--tls-key": self.path("node.key").read_text()}
+        flags = [str(word) for flag, text in files.items()
+                 for word in (flag, self.save(flag[2:], text))]
+        flags += ["--tls-listen", f"127.0.0.1:{nodes.free_ports(1)[0]}"]
+        for flag, text in files.items():
+            for encoding in "utf-16", "utf-16-le", "utf-16-be":
+                self.path(flag[2:]).write_text(text, encoding)
+                code, _, error = nodes.run("serve", "--check-config", *flags)
+                self.assertEqual(code, 2, (flag, encoding))
+                self.assertRegex(error, re.escape(str(self.path(flag[2:]))) +
+                                 " .*UTF-16.*; save it as UTF-8")
+            self.save(flag[2:], "\ufeff" + text.replace("\n", "\r\n"))  # as Notepad does
+        node = self.nodes.add("n1", *nodes.free_ports(2), flags=flags).start()
+        self.assertEqual(self.check(node, self.save("clients", "grüße"))[0], 0)
+
+    def test_a_password_in_latin_1_keeps_its_bytes_and_is_named(self):
+        latin, right = self.save("latin", ""), self.save("right", "grüße")
+        latin.write_text("grüße", "latin-1")
+        advice = " is not valid UTF-8, .*save the file as UTF-8"
+        node = self.nodes.add("n1", *nodes.free_ports(2),
+                              flags=("--password-file", str(latin))).start()
+        node.wait_logged("latin line 1" + advice)
+        self.assertEqual(self.check(node, latin)[0], 0)
+        self.assertIn("WRONGPASS", self.check(node, right)[2])
+
+        restart(node, "--password-file", str(right))
+        self.assertRegex(self.check(node, latin)[2], "WRONGPASS.*latin" + advice)
+        self.assertEqual(self.check(node, self.save("latin", "grüße"))[0], 0)
+
+    def check(self, node, password_file):
+        return nodes.run("status", "--wait", address_of(node),
+                         "--password-file", str(password_file))
+
+
 class Rejections(Credentials):
     def check_nobody_is_called_dead(self, cluster, right, wrong, cause):
         *others, odd = cluster

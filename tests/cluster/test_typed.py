@@ -21,8 +21,9 @@ class Lines(unittest.TestCase):
                      "http://host:6379/": "write host:6379",
                      "localhost": "write localhost:6379",
                      "localhost:6379,": "write localhost:6379",
-                     "localhost：６３７９": "write localhost:6379",
-                     "“localhost:6379”": "write localhost:6379",
+                     "localhost：６３７９": "has a fullwidth character; type it again",
+                     "“localhost:6379”": "has a typographic quote; type it again",
+                     "cache–1:6379": "has a typographic dash; type it again",
                      "a:1,b:2": "more than one address",
                      "127.1:6379": "four numbers",
                      "": "write for example 127.0.0.1:6379"}
@@ -43,6 +44,7 @@ class Lines(unittest.TestCase):
         self.assert_says(["serve", "--maxmemory", "1GB"], "write --max-memory")
         self.assert_says(["serve", "--cluster_listen", "a:1"], "write --cluster-listen")
         self.assert_says(["status", "--port", "6380"], "write ram status 127.0.0.1:6380")
+        self.assert_says(["status", "--host", "cache–1"], "--host: ", "a typographic dash")
         self.assert_says(["stauts"], "write ram status")
 
     def test_values_say_how_they_are_written(self):

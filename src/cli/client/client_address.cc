@@ -31,6 +31,8 @@ Status check_address_text(const std::string& typed) {
   }
   const std::string meant = normalize_typed_address(typed, kUsualPort);
   if (!fault_of(meant).empty()) {
+    const std::string advice = advice_for_lookalike(typed);
+    if (!advice.empty()) return Status::invalid(what + advice);
     return Status::invalid(without_advice(fault) +
                            "; write for example 127.0.0.1:" + std::string(kUsualPort));
   }

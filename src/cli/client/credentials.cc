@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "access/password_file.h"
+#include "base/saved_text.h"
 #include "cli/client/client_address.h"
 #include "cli/common/flags.h"
 
@@ -27,6 +28,10 @@ Result<Credentials> CredentialFlags::read() const {
       return Status::invalid("--password-file: " + passwords.status().message());
     }
     credentials.passwords = std::move(*passwords);
+    for (const std::string& password : credentials.passwords) {
+      const std::string doubt = doubtful_encoding(password);
+      if (!doubt.empty()) credentials.doubt = password_file + " " + doubt;
+    }
   } else if (const char* password = std::getenv("REDISCLI_AUTH")) {
     if (*password != '\0') credentials.passwords.emplace_back(password);
   }

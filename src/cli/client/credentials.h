@@ -24,6 +24,8 @@ struct Credentials {
   // A password file has several during a rotation. The first one that the node accepts is used.
   std::vector<std::string> passwords;
   tls::Files tls;  // without a CA, the connection is plain
+  // Why the password file may be the cause of a refused login. Usually empty.
+  std::string doubt = {};
 };
 
 // Whether connecting to `address` would send a password over the network in clear. A user who

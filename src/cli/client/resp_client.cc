@@ -40,7 +40,8 @@ Status RespClient::log_in(const Credentials& credentials) {
     if (reason_of(refused) == Reason::kNoPasswordSet) return {};
     if (reason_of(refused) != Reason::kWrongPassword) return refused;
   }
-  return refused;
+  if (credentials.doubt.empty()) return refused;
+  return reworded(refused, refused.message() + " (" + credentials.doubt + ")");
 }
 
 Result<std::vector<RespValue>> RespClient::call_all(std::string_view requests, size_t count) {

@@ -155,6 +155,9 @@ std::string explain_address_flags(const CLI::App& ram, const std::vector<std::st
   if (!host && !has_port && flag != "--host") {
     return flag == "-h" ? "-h: it prints the help only as the last word; write " + help : "";
   }
+  if (const std::string odd = advice_for_lookalike(host.value_or("")); !odd.empty()) {
+    return flag + ": the host" + odd;
+  }
   const std::string advice = address_advice(
       app, normalize_typed_address(host.value_or("127.0.0.1"), has_port ? *port : "6379"));
   if (advice.empty())

@@ -157,8 +157,11 @@ Result<RespClient> connect_to_redis(const RedisUrl& url, const std::string& pass
   if (password->empty()) return redis;
   std::vector<std::string_view> words = {"AUTH", *password};
   if (!url.user.empty()) words.insert(words.begin() + 1, url.user);
-  if (const auto let_in = redis->call(words); !let_in.ok()) return let_in.status();
-  return redis;
+  const Status refused = redis->call(words).status();
+  if (refused.ok()) return redis;
+  const std::string doubt = doubtful_encoding(*password);
+  if (doubt.empty() || reason_of(refused) != Reason::kWrongPassword) return refused;
+  return reworded(refused, refused.message() + " (" + password_file + " " + doubt + ")");
 }
 
 Result<RedisName> name_of_redis(RespClient& redis, const std::string& url) {

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <charconv>
-#include <initializer_list>
 #include <optional>
 #include <tuple>
 #include <utility>
@@ -107,23 +106,6 @@ size_t line_before(std::string_view text, size_t number) {
   return 0;
 }
 
-// Replaces the quotes and spaces of word processors and web pages with those that TOML has.
-std::string with_plain_punctuation(std::string text) {
-  const auto replace = [&text](std::initializer_list<std::string_view> signs, const char* plain) {
-    for (const std::string_view sign : signs) {
-      for (size_t at = 0; (at = text.find(sign, at)) != std::string::npos;) {
-        text.replace(at, sign.size(), plain);
-      }
-    }
-  };
-  replace({"\u201C", "\u201D", "\u201E", "\u2018", "\u2019", "\u201A", "\u00AB", "\u00BB"}, "\"");
-  for (const std::string_view space : kUnusualSpaces) replace({space}, " ");
-  for (const std::string_view character : kZeroWidthCharacters) replace({character}, "");
-  replace({"\u2010", "\u2011", "\u2013"}, "-");
-  replace({"\uFF1D"}, "=");
-  return text;
-}
-
 // The value in `rest`, which follows the name in a line, as it would be typed for a flag.
 // Empty if it is unclear where the value ends.
 std::optional<std::string> value_in(std::string_view rest, bool is_list) {
@@ -149,9 +131,12 @@ std::optional<std::string> value_in(std::string_view rest, bool is_list) {
 }
 
 // Explains a line that is not TOML by the setting that it was meant to be. Empty: it is none.
-std::string explain_setting(std::string_view typed_line) {
-  const std::string plain = with_plain_punctuation(std::string(typed_line));
-  std::string_view line = trimmed(plain, " \t\r");
+std::string explain_setting(std::string_view line) {
+  // Advice that repeats the line would make such a character part of the value.
+  if (const auto odd = lookalike_character(line.substr(0, line.find('#'))); !odd.empty()) {
+    return "it has " + std::string(odd) + "; type it again in ASCII, as NAME = \"VALUE\"";
+  }
+  line = trimmed(line, " \t\r");
   if (line.starts_with("--")) line.remove_prefix(2);
   const std::string name(name_in(line));
   const OptionRow* const row = option_of_key(name);
@@ -169,9 +154,7 @@ std::string explain_setting(std::string_view typed_line) {
   if (const std::string wrong = read_option(*row, *value, unused); !wrong.empty()) {
     return name + ": " + wrong;
   }
-  return (plain == typed_line ? "it is not valid TOML; write "
-                              : "it has a typographic space, quote or dash; type it again as ") +
-         assignment(name, *value);
+  return "it is not valid TOML; write " + assignment(name, *value);
 }
 
 std::string explain(const toml::parse_error& error, std::string_view text, size_t line) {

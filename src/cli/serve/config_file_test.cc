@@ -110,14 +110,20 @@ TEST(ConfigFile, WhatIsNoTomlIsWrittenAsItWouldBe) {
             "ram.toml, line 4: name is also set in line 2; remove one of them");
 }
 
-TEST(ConfigFile, TypographicSignsAreNamedAndLeftOutOfTheAdvice) {
-  for (const char* line : {"name = \u00A0\"shop-one\"", "name\u00A0= \"shop-one\"",
-                           "\u200Bname = \"shop-one\"", "name = \u201Cshop-one\u201D",
-                           "name = \u201Eshop-one\u2019", "name = \"shop-one\"\u3000"}) {
-    EXPECT_EQ(wrong_in(line),
-              "ram.toml, line 1: it has a typographic space, quote or dash; type it again as "
-              "name = \"shop-one\"");
+TEST(ConfigFile, TypographicSignsAreNamed) {
+  const std::pair<const char*, std::string> lines[] = {
+      {"name = \u00A0\"shop-one\"", "a no-break space"},
+      {"\u200Bname = \"shop-one\"", "a zero-width character"},
+      {"name = \u201Cshop-one\u201D", "a typographic quote"},
+      {"name = \"shop-one\"\u3000", "a typographic space"},
+      {"max\u2013voters = 3", "a typographic dash"},
+      {"name \uFF1D \"shop-one\"", "a fullwidth character"}};
+  for (const auto& [line, cause] : lines) {
+    EXPECT_EQ(wrong_in(line), "ram.toml, line 1: it has " + cause +
+                                  "; type it again in ASCII, as NAME = \"VALUE\"");
   }
+  EXPECT_EQ(wrong_in("name = shop # Zo\u00EB\u2019s"),
+            "ram.toml, line 1: it is not valid TOML; write name = \"shop\"");
 }
 
 TEST(ConfigFile, GivesNoAdviceWhereTheValueIsUnclear) {
@@ -224,11 +230,9 @@ TEST(ConfigFile, IsTakenAsEditorsSaveIt) {
     EXPECT_EQ(wrong_in(text), "") << text;
   }
   using namespace std::string_literals;
-  for (const std::string& text :
-       {"\xff\xfe#\0\n\0a\0=\0"s, "\xfe\xff\0#\0\n\0a\0="s, "#\0\r\0a\0=\0"s, "#\ra="s}) {
-    EXPECT_TRUE(wrong_in(text).starts_with("ram.toml, line 2: ")) << wrong_in(text);
-  }
-  EXPECT_EQ(wrong_in("a = 1\0"s), "ram.toml is not a text file: it contains zero bytes");
+  EXPECT_TRUE(wrong_in("#\ra=").starts_with("ram.toml, line 2: "));
+  EXPECT_EQ(wrong_in("\xff\xfe#\0\n\0"s),
+            "ram.toml begins with the byte order mark of UTF-16; save it as UTF-8");
   EXPECT_EQ(wrong_in("name = 'a'\n# K\xf6ln"),
             "ram.toml, line 2: it is not valid UTF-8; save the file as UTF-8");
   // The deepest nesting that a line can have.
