@@ -53,8 +53,6 @@ endif()
 set_target_properties(ram_library PROPERTIES
   ARCHIVE_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/package"
   LIBRARY_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/package")
-# The name under which 0.2.0 builds it.
-add_custom_target(libram DEPENDS ram_library)
 
 set(ram_package_cmake_dir "${CMAKE_INSTALL_LIBDIR}/cmake/ram")
 configure_package_config_file(

@@ -3,12 +3,10 @@
 # name, or has had a node that answered within the last day.
 #
 # A job may have all shards of a deployment, because their series have a label `shard`. `up` lacks
-# it, so the rules take it from the target's last series. Nodes of version 0.4 lack it too; their
-# targets need a label `shard`, or each shard a job.
+# it, so the rules take it from the target's last series.
 #
 # If a target has a label that ram also exports, Prometheus renames ram's to exported_NAME. So the
-# rules select by ram_cluster and ram_role, and by both forms of other labels. Nodes before version
-# 0.4 have only cluster and role.
+# rules select by ram_cluster and ram_role, and by both forms of other labels.
 #
 # The annotation `health_codes` says what `ram status` reports meanwhile.
 groups:
@@ -56,8 +54,6 @@ groups:
       - alert: RamClusterReplaced
         expr: >-
           count by (job, shard) (count by (job, shard, ram_cluster) (last_over_time(ram_info{ram_cluster!=""}[30m])
-          or label_replace(last_over_time(ram_info{ram_cluster="", cluster=~"[0-9a-f]{32}"}[30m]),
-          "ram_cluster", "$1", "cluster", "(.*)")
           or (last_over_time(ram_info{ram_cluster!=""}[1d])
           and on (job, shard) (last_over_time(ram_info{ram_cluster!=""}[30m])
           unless on (job, shard, ram_cluster) last_over_time(ram_info[1d] offset 30m))))) > 1
@@ -96,9 +92,9 @@ groups:
       # Not for a cluster that is meant to have one node: one voter, and one target.
       - alert: RamNoneMayFail
         expr: >-
-          ((sum by (job, shard) (ram_member_up{ram_role="voter"} or ram_member_up{ram_role="", role="voter"})
-          - floor(count by (job, shard) (ram_member_up{ram_role="voter"} or ram_member_up{ram_role="", role="voter"}) / 2) - 1)
-          and (count by (job, shard) (ram_member_up{ram_role="voter"} or ram_member_up{ram_role="", role="voter"}) > 1
+          ((sum by (job, shard) (ram_member_up{ram_role="voter"})
+          - floor(count by (job, shard) (ram_member_up{ram_role="voter"}) / 2) - 1)
+          and (count by (job, shard) (ram_member_up{ram_role="voter"}) > 1
           or count by (job, shard) (up) > 1
           or count by (job, shard) (max by (job, shard, instance) (last_over_time(ram_info[1d]))
           and on (job, instance) up) > 1)) < 1
@@ -150,7 +146,7 @@ groups:
           summary: "The disk of {{ $labels.instance }} is full"
           description: "Delete keys, or free some space. Writes fail if most disks are full."
 
-      # By health code (docs/operating/monitor.md#health-codes), from version 0.5 on.
+      # By health code (docs/operating/monitor.md#health-codes).
       - alert: RamCopy
         expr: max by (job, shard, instance) (ram_health_code{code="copy"}) == 1
         for: 10s
@@ -346,12 +342,12 @@ groups:
           summary: "{{ $labels.instance }} has not served for five minutes"
           description: "`ram status` says what it waits for."
 
-      # A cache is full as a rule. Nodes before version 0.6 do not say whether they are one.
+      # A cache is full as a rule.
       - alert: RamMemoryNearlyFull
         expr: >-
           (ram_memory_bytes / ram_memory_max_bytes
-          unless on (job, instance) (ram_health_code{code="memory-low"} == 0
-          and on (job, instance) ram_memory_full == 0)) > 0.9
+          and on (job, instance) (ram_health_code{code="memory-low"} == 1
+          or ram_memory_full == 1)) > 0.9
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -362,13 +358,12 @@ groups:
             --max-memory of all nodes counts.
 
       # The leader's note decides. In a busy fleet, short waits add up for healthy members too, and
-      # many slow members can each stay below the threshold. Nodes before version 0.6 have no note.
+      # many slow members can each stay below the threshold.
       - alert: RamWritesWait
         expr: >-
           ((rate(ram_member_delayed_seconds_total[5m]) > 0.05
-          or on (job, instance) (rate(ram_delayed_seconds_total[5m])
-          and on (job, instance) ram_health_code{code="writes-delayed"}))
-          unless on (job, instance) ram_health_code{code="writes-delayed"} == 0) > 0.05
+          or on (job, instance) rate(ram_delayed_seconds_total[5m]))
+          and on (job, instance) ram_health_code{code="writes-delayed"} == 1) > 0.05
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -394,21 +389,18 @@ groups:
           summary: "{{ $labels.instance }} distrusts its clock: it has no read lease, and refuses locks"
           description: "Its log says what the clock did. Correct the clock, and restart the node."
 
-      # A restart transfers the leadership, which does not count; before version 0.6 it does.
+      # A restart transfers the leadership, which does not count.
       # increase() extrapolates, so three elections can appear as a little more.
       - alert: RamManyElections
-        expr: (increase(ram_unplanned_elections_total[15m]) or changes(ram_term[15m])) > 3.5
+        expr: increase(ram_unplanned_elections_total[15m]) > 3.5
         labels: {severity: warning}
         annotations:
           health_codes: many-elections
           summary: "{{ $labels.instance }} saw {{ $value | printf \"%.0f\" }} unplanned elections in a quarter of an hour"
           description: "Leaders crash or stall, or the network is slower than --failover-after allows for."
 
-      # Nodes of version 0.2.0 lack the first metric; for them the limit is two weeks.
       - alert: RamCertificateEnds
-        expr: >-
-          (ram_certificate_expiring
-          or ((ram_certificate_until_timestamp_seconds > 0) - time() < bool 14 * 86400)) == 1
+        expr: ram_certificate_expiring == 1
         labels: {severity: warning}
         annotations:
           health_codes: certificate-expiring,certificate-expired

@@ -81,5 +81,3 @@ name: ""
 enabled: true
 # For deploy/generate: the flags and addresses that the plain manifests have always had.
 plainManifest: false
-# Tells these defaults from those of an older chart, which `helm upgrade --reuse-values` keeps.
-defaultsVersion: 2

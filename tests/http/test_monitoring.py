@@ -103,9 +103,9 @@ class Rules(unittest.TestCase):
 
     def test_a_new_cluster_in_the_place_of_the_old_one_is_critical(self):
         def restarted_into(cluster):
-            return [series("up", "1x5"), series("ram_info", "1 1 stale", id=1, cluster="a" * 32),
-                    series("ram_info", "_ _ 1 stale", id=2, cluster=""),
-                    series("ram_info", "_ _ _ 1 1 1", id=2, cluster=cluster * 32)]
+            return [series("up", "1x5"), series("ram_info", "1 1 stale", id=1, ram_cluster="a"),
+                    series("ram_info", "_ _ 1 stale", id=2, ram_cluster=""),
+                    series("ram_info", "_ _ _ 1 1 1", id=2, ram_cluster=cluster)]
         self.assert_fires(restarted_into("a"))
         self.assert_fires(restarted_into("b"), RamClusterReplaced="critical")
 
@@ -127,12 +127,6 @@ class Rules(unittest.TestCase):
         self.assert_fires([series("up", "1x5"), *restarted_into("b")],
                           RamClusterReplaced="critical")
 
-    def test_an_upgrade_that_adds_the_label_ram_cluster_is_no_new_cluster(self):
-        old = [series("up", "1x5"), series("ram_info", "1 1 stale", cluster="a" * 32)]
-        self.assert_fires([*old, series("ram_info", "_ _ 1x3", ram_cluster="a" * 32)])
-        self.assert_fires([*old, series("ram_info", "_ _ 1x3", ram_cluster="b" * 32)],
-                          RamClusterReplaced="critical")
-
     def test_only_jobs_of_ram_count(self):
         down = {"RamNodeDown": "warning", "RamClusterDown": "critical"}
         self.assert_fires([series("up", "0x5", job) for job in ("telegram-bot", "ramp")])
@@ -143,7 +137,7 @@ class Rules(unittest.TestCase):
     def test_a_single_node_is_no_emergency_unless_it_is_the_last_one(self):
         def cluster(targets, *voters):
             return [*(series("up", "1x5", instance=i) for i in range(targets)),
-                    *(series("ram_member_up", f"{up}x5", role="voter", member=i)
+                    *(series("ram_member_up", f"{up}x5", ram_role="voter", member=i)
                       for i, up in enumerate(voters))]
         self.assert_fires(cluster(1, 1))
         self.assert_fires(cluster(3, 1, 1, 1))
@@ -237,7 +231,7 @@ class Rules(unittest.TestCase):
             self.assert_fires(a + shard("b", lives, lives, lives, voters=1, job=job),
                               RamNoneMayFail="critical")
 
-    def test_an_upgrade_that_adds_the_label_shard_raises_nothing(self):
+    def test_a_cluster_that_becomes_a_shard_raises_nothing(self):
         self.assert_fires([series("up", "1x5", instance=1), *(
             series(name, values, instance=1, ram_cluster="a", **shard)
             for name in ("ram_info", "ram_shard_slots")
@@ -266,21 +260,17 @@ class Rules(unittest.TestCase):
         self.assert_fires(reports("0x5", "0x5"))
         self.assert_fires(reports("1x5", "0x5"), RamMemoryNearlyFull="warning")
         self.assert_fires(reports("0 1 0 1 0 1", "1 0 1 0 1 0"), RamMemoryNearlyFull="warning")
-        self.assert_fires(full, RamMemoryNearlyFull="warning")  # a node of 0.5.0
 
     def test_waiting_writes_alert_only_beside_the_leaders_note(self):
         def expect(fires, seconds, members, note):
             """Writes wait that many seconds of each minute for each member."""
             inputs = [series("ram_delayed_seconds_total", f"0+{seconds * members}x12", instance=1),
                       *(series("ram_member_delayed_seconds_total", f"0+{seconds}x12", instance=1,
-                               member=member) for member in range(members))]
-            if note is not None:
-                inputs.append(series("ram_health_code", f"{note}x12", instance=1,
-                                     code="writes-delayed"))
+                               member=member) for member in range(members)),
+                      series("ram_health_code", f"{note}x12", instance=1, code="writes-delayed")]
             self.assert_results(inputs, 'count(ALERTS{alertstate="firing"})',
                                 [{"labels": "{}", "value": 1}] if fires else [], after="12m")
         expect(True, seconds=10, members=1, note=1)
-        expect(True, seconds=10, members=1, note=None)  # a node of 0.5.0
         expect(False, seconds=10, members=3, note=0)  # a busy, healthy fleet
         expect(True, seconds=2, members=7, note=1)
         expect(False, seconds=0, members=7, note=1)  # the note outlasts its cause
@@ -290,7 +280,6 @@ class Rules(unittest.TestCase):
         self.assert_fires([term, series("ram_unplanned_elections_total", "0 1 2 3 3 3")])
         self.assert_fires([term, series("ram_unplanned_elections_total", "0 1 2 3 4 4")],
                           RamManyElections="warning")
-        self.assert_fires([term], RamManyElections="warning")  # a node of 0.5.0
 
     def test_the_dashboard_says_down_only_if_no_node_of_a_shard_serves(self):
         def expect(value, **shards):
@@ -316,7 +305,6 @@ class Rules(unittest.TestCase):
         self.assert_fires([week, series("ram_certificate_expiring", "0x5")])
         self.assert_fires([week, series("ram_certificate_expiring", "1x5")],
                           RamCertificateEnds="warning")
-        self.assert_fires([week], RamCertificateEnds="warning")  # a node of 0.2.0
 
 
 class Monitoring(unittest.TestCase):

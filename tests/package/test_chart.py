@@ -240,17 +240,10 @@ class Chart(unittest.TestCase):
             budget = Release(values).objects["PodDisruptionBudget", "ram"]["spec"]
             self.assertEqual(budget.get("unhealthyPodEvictionPolicy"), policy)
 
-    def test_the_defaults_of_the_first_chart_give_the_same_pods(self):
-        """`helm upgrade --reuse-values` has only those."""
-        chart = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "ram")
-        shutil.copytree(CHART, chart)
-        values = yaml.safe_load((chart / "values.yaml").read_text("utf-8"))
-        for key in """cpuLimit extraLimits tlsCaKey affinity topologySpreadConstraints service
-                priorityClassName podSecurityContext podLabels podAnnotations commonLabels
-                enabled defaultsVersion""".split():
-            del values[key]
-        (chart / "values.yaml").write_text(json.dumps(values), "utf-8")
-        self.assertEqual(Release("secretName=a", chart).objects, Release("secretName=a").objects)
+    def test_a_value_that_only_the_last_release_has_changes_nothing(self):
+        """`helm upgrade --reuse-values` passes the defaults of the installed chart."""
+        self.assertEqual(Release("secretName=a,defaultsVersion=2").objects,
+                         Release("secretName=a").objects)
 
     def test_as_a_dependency(self):
         parent = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
@@ -356,7 +349,7 @@ class Chart(unittest.TestCase):
         page = (ROOT / "docs/operating/kubernetes.md").read_text("utf-8")
         values = yaml.safe_load((CHART / "values.yaml").read_text("utf-8"))
         listed = re.findall(r"`(\w+)`", " ".join(re.findall(r"^\|(.*?)\|", page, re.M)))
-        self.assertCountEqual(listed + ["plainManifest", "defaultsVersion"], values)
+        self.assertCountEqual(listed + ["plainManifest"], values)
 
 
 if __name__ == "__main__":

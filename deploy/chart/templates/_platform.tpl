@@ -30,10 +30,6 @@ the installed chart, so any of these values may be missing. */}}
 
 {{- define "ram.podSecurityContext" }}
   {{- $context := dict "runAsNonRoot" true "seccompProfile" (dict "type" "RuntimeDefault") }}
-  {{- /* The defaults of an older chart lack the ids. */}}
-  {{- if not .Values.defaultsVersion }}
-    {{- $context = merge $context (dict "runAsUser" 999 "runAsGroup" 999 "fsGroup" 999) }}
-  {{- end }}
   {{- range $key, $value := .Values.podSecurityContext }}
     {{- $_ := set $context $key $value }}
     {{- /* Helm 3 ignores a null for a dependency, so an empty string also removes a field. */}}

@@ -5,7 +5,7 @@ apiVersion: v1
 kind: ConfigMap
 metadata: {{ include "ram.metadata" (list . $name nil nil) }}
 data:
-  # Each pod replaces this namespace by its own. Pods of an older chart take the list as it is.
+  # Each pod replaces this namespace by its own.
   RAM_JOIN: "{{ include "ram.peers" (list .Release.Namespace $name (.Values.replicas | default (include "ram.listed" .))) }}"
   RAM_NO_BOOTSTRAP: "{{ .Values.noBootstrap | default false }}"
 {{- end }}
