@@ -4,6 +4,7 @@
 
 #include "node/membership/level_watch.h"
 #include "node/peer/member_description.h"
+#include "node/testing/test_hamlet.h"
 #include "node/testing/test_village.h"
 #include "value/testing/testing.h"
 
@@ -119,6 +120,25 @@ TEST_F(Levels, ANodeWithoutDataStopsForAnOldMemberButNotForOtherOldNodes) {
   const size_t sent = village_->sent_to("n1:1");
   village_->run(1s);
   EXPECT_EQ(village_->sent_to("n1:1"), sent) << "it goes on asking to join";
+}
+
+// The members of such a cluster may all run ram 0.9.0, and so support level 5.
+TEST(OldSnapshots, StopAJoiner) {
+  Hamlet hamlet(1);
+  ASSERT_TRUE(hamlet.until([&] { return hamlet.all_ok(); }));
+  hamlet.passes = [](size_t, size_t, PeerMessage& message) {
+    if (auto* const piece = std::get_if<StatePiece>(&message)) {
+      std::string bytes(piece->bytes.view());
+      bytes[0] = 2;  // the snapshot version of level 1
+      piece->bytes = SharedBytes(std::move(bytes));
+    }
+    return true;
+  };
+  const size_t joiner = hamlet.move_in({Hamlet::address(0)});
+  ASSERT_TRUE(hamlet.until([&] { return !hamlet.core(joiner).failure().ok(); }));
+  EXPECT_THAT(hamlet.core(joiner).failure().message(),
+              HasSubstr("the snapshot from n0:1 is below format level 3"));
+  EXPECT_TRUE(hamlet.write_and_wait(0, "k", "v"));
 }
 
 TEST_F(Levels, ANodeAtTheServedLevelStopsForNoOldMember) {

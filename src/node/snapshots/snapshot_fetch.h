@@ -52,6 +52,8 @@ class SnapshotFetch {
   // Returns false if the transfer must be abandoned. `loaded` sees each accepted piece, in order.
   bool on_piece(Instant now, const Peer& from, const StatePiece& piece,
                 const StateReceiver::Take& loaded);
+  // on_piece() has returned false because the snapshot's level is below kLevelStoredMin.
+  bool is_too_old() const { return fetch_ && fetch_->loader->is_too_old(); }
   void on_word(Instant now, Nonce transfer);
   bool is(Nonce transfer) const { return fetch_ && fetch_->receiver.nonce() == transfer; }
   // Call it with each heartbeat. Returns false if the transfer has stalled and must be abandoned.

@@ -8,6 +8,7 @@
 #include "base/slowest_link.h"
 #include "consensus/entry_log.h"
 #include "consensus/message_codec.h"
+#include "node/membership/levels.h"
 #include "node/memory/bounds.h"
 #include "node/memory/memory_limit.h"
 #include "node/peer/member_description.h"
@@ -356,7 +357,12 @@ void SnapshotTransfer::on_message(Instant now, const Peer& from, const Heading&,
     if (disk != nullptr) disk->snapshots().on_piece(next);
   };
   on_offer(now, piece.transfer);
-  if (!fetch_.on_piece(now, from, piece, save)) give_up_fetching();
+  if (fetch_.on_piece(now, from, piece, save)) return;
+  if (fetch_.is_too_old() && !node_.has_replica()) {
+    node_.fail(too_old_to_upgrade("the snapshot from " + from.address + " is below format level " +
+                                  number_of(kLevelStoredMin)));
+  }
+  give_up_fetching();
 }
 
 void SnapshotTransfer::on_message(Instant, const Peer& from, const Heading&,
