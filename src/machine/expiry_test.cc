@@ -276,23 +276,18 @@ TEST(MachineOrder, IsThatOfTheFirstRaiseAndOfAllWhoBeginLater) {
   const uint64_t digest = node.machine().digest();
   ASSERT_TRUE(node.apply(encode_raise(kMine, kLevelOfThis, 6)));
   EXPECT_EQ(node.machine().parameters().order, 5u);
-  EXPECT_FALSE(node.machine().has_order());
   EXPECT_EQ(node.machine().digest(), digest);
 
-  using Order = StateLoader::Order;
-  for (const Order order : {Order::kClusters, Order::kStores}) {
-    store::Store store(9);
-    StateLoader loader(store, order);
-    for (const std::string& piece : testing::pieces_of(*node.machine().freeze())) {
-      const Status status = loader.add(piece);
-      ASSERT_TRUE(status.ok()) << status.message();
-    }
-    const std::unique_ptr<Machine> machine = loader.take();
-    EXPECT_EQ(store.hash_seed(), order == Order::kClusters ? 5u : 9u);
-    EXPECT_EQ(machine->has_order(), order == Order::kClusters);
-    EXPECT_NE(store.find(*store.find_table("t"), store.key("k")), nullptr);
-    EXPECT_EQ(machine->digest(), digest);
+  store::Store store(9);
+  StateLoader loader(store);
+  for (const std::string& piece : testing::pieces_of(*node.machine().freeze())) {
+    const Status status = loader.add(piece);
+    ASSERT_TRUE(status.ok()) << status.message();
   }
+  const std::unique_ptr<Machine> machine = loader.take();
+  EXPECT_EQ(store.hash_seed(), 5u);
+  EXPECT_NE(store.find(*store.find_table("t"), store.key("k")), nullptr);
+  EXPECT_EQ(machine->digest(), digest);
 }
 
 TEST(MachineOrder, OfWhoGoesOnAloneIsTheOneThatItHas) {
@@ -301,7 +296,6 @@ TEST(MachineOrder, OfWhoGoesOnAloneIsTheOneThatItHas) {
   node.machine().found_anew({3, 4});
   node.machine().end_of_log();
   EXPECT_EQ(node.machine().parameters().order, 7u);
-  EXPECT_TRUE(node.machine().has_order());
 }
 
 // Otherwise clients could find keys whose hashes collide.

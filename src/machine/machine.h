@@ -100,8 +100,6 @@ class Machine {
   // The store's keys get the order of the cluster, if it has one. Requires: no table was made yet,
   // and the store has no reader.
   void take_order();
-  // Whether they have it.
-  bool has_order() const { return parameters_.order == tables_.store().hash_seed(); }
 
   Revision revision() const { return revision_; }
   LogIndex applied() const { return applied_; }

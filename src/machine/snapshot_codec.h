@@ -137,13 +137,9 @@ class FrozenState {
 // Puts a state together in a new store. What the pieces say is not trusted.
 class StateLoader {
  public:
-  // Whose order the keys get: the cluster's, or that of the hash seed which the store has, for
-  // scans that are under way.
-  enum class Order : uint8_t { kClusters, kStores };
-
   // `store` is new, and no reader's until the state is complete. It outlives this, unless take()
   // or give_up() was called.
-  explicit StateLoader(store::Store& store, Order order = Order::kClusters);
+  explicit StateLoader(store::Store& store);
   StateLoader(const StateLoader&) = delete;
   ~StateLoader();
 
@@ -206,7 +202,6 @@ class StateLoader {
   const char* read_elements(Reader& reader);
   const char* read_end();
 
-  const Order order_;
   Stage stage_ = Stage::kBegin;
   bool is_too_old_ = false;
   uint64_t next_number_ = 0;

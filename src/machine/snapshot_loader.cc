@@ -29,10 +29,8 @@ End read_expiry(Reader& reader) {
 
 }  // namespace
 
-StateLoader::StateLoader(store::Store& store, Order order)
-    : order_(order),
-      machine_(std::make_unique<Machine>(store, Parameters())),
-      drafts_(store.tree_allocator()) {}
+StateLoader::StateLoader(store::Store& store)
+    : machine_(std::make_unique<Machine>(store, Parameters())), drafts_(store.tree_allocator()) {}
 
 StateLoader::~StateLoader() = default;
 
@@ -130,7 +128,7 @@ const char* StateLoader::read_begin(Reader& reader) {
   machine_->set_parameters(decode_parameters(reader));
   if (!reader.ok()) return "bad beginning";
   if (revision_.value >= kCounterMax || applied_.value >= kCounterMax) return "bad counters";
-  if (order_ == Order::kClusters) machine_->take_order();
+  machine_->take_order();
   stage_ = Stage::kItems;
   return nullptr;
 }

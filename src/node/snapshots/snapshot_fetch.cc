@@ -8,11 +8,11 @@
 
 namespace ram::node {
 
-void SnapshotFetch::begin(Instant now, Nonce transfer, const std::string& source, LogIndex at_least,
-                          machine::StateLoader::Order order) {
+void SnapshotFetch::begin(Instant now, Nonce transfer, const std::string& source,
+                          LogIndex at_least) {
   RAM_CHECK(!under_way());
   auto store = std::make_unique<store::Store>(slot_.current().hash_seed());
-  auto loader = std::make_unique<machine::StateLoader>(*store, order);
+  auto loader = std::make_unique<machine::StateLoader>(*store);
   fetch_.emplace(
       Fetch{StateReceiver(transfer, at_least, now), source, std::move(store), std::move(loader)});
   peers_.post(source, NodeId(), fetch_->receiver.request(/*again=*/false));

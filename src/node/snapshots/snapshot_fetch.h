@@ -41,8 +41,7 @@ class SnapshotFetch {
   std::optional<Wanted> take_wanted() { return std::exchange(wanted_, std::nullopt); }
 
   // Asks the node at `source` for a snapshot as of `at_least` or later. Requires: !under_way().
-  void begin(Instant now, Nonce transfer, const std::string& source, LogIndex at_least,
-             machine::StateLoader::Order order);
+  void begin(Instant now, Nonce transfer, const std::string& source, LogIndex at_least);
   bool under_way() const { return fetch_.has_value(); }
   // Returns a different one of `sources` each time, or an empty string if there are none.
   std::string next_of(const std::vector<std::string>& sources);

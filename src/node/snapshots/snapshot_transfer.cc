@@ -95,9 +95,7 @@ void SnapshotTransfer::ask_for_state(Instant now, const std::string& source, Log
   give_up_fetching();
   if (node_.has_replica() && node_.silence(now) >= node_.timeouts().silence)
     broadcast_stable_index(at_least);
-  using Order = machine::StateLoader::Order;
-  fetch_.begin(now, Nonce(node_.draw_random() >> 1), source, at_least,
-               node_.has_replica() ? Order::kStores : Order::kClusters);
+  fetch_.begin(now, Nonce(node_.draw_random() >> 1), source, at_least);
 }
 
 // The leader that told this node to fetch a snapshot may have died before it told the others that
@@ -235,7 +233,7 @@ void SnapshotTransfer::on_offer(Instant now, Nonce transfer) {
   node_.peers().post(fetch_.source(), NodeId(),
                      StateRefusal{fetch_.nonce(), "the receiver uses another source"});
   give_up_fetching();
-  fetch_.begin(other.asked, transfer, other.source, at_least, machine::StateLoader::Order::kStores);
+  fetch_.begin(other.asked, transfer, other.source, at_least);
 }
 
 std::optional<SnapshotTransfer::Snapshot> SnapshotTransfer::take(bool wanted) {
