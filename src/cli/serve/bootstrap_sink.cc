@@ -133,8 +133,7 @@ Status BootstrapSink::amend(std::string_view table, resp::Words words) {
                            (command.keys.begin()->use & resp::use::kAccess) != 0;
   if (is_user(words)) {
     if (Status added = bootstrap_sink::add_user(words, batch_.step()); !added.ok()) return added;
-  } else if (command.is<resp::WriteHandler>() && !may_need_parts && !moves_value &&
-             resp::update_of(command, node_.moment()) == nullptr) {
+  } else if (command.is<resp::WriteHandler>() && !may_need_parts && !moves_value) {
     Step step{.index = batch_.steps(), .command = &command, .answer = nullptr};
     Status added = bootstrap_sink::add_write(command, table, words, batch_.step(), step.answer);
     if (!added.ok()) return added;
