@@ -1,16 +1,6 @@
 // The production Network. It has one outgoing link per peer and lane, dialled on the first send to
-// an address of that peer, and the incoming links that peers dial.
-//
-// A peer keeps only the newest link of each source and lane (inbound.h). So if several addresses
-// belong to one peer, such as a name and an IP address, the one that answered last keeps the link,
-// and carries the traffic of the others. An address is dialled again when a different peer connects
-// to this node and claims that address, and then whenever DNS has a new answer, until it leads
-// there. Until this node knows members, an unclaimed name follows DNS too, because two nodes with
-// stale names may never meet.
-//
-// Members that are connected need no DNS. The control link to a member's name may dial the IP
-// address from which that member has connected. While a control link is up, the other lanes dial
-// only its IP address, and accept only its peer, so all lanes lead to the same process.
+// an address of that peer, and the incoming links that peers dial. PeerRoutes decides where the
+// outgoing links lead, and this class does the I/O.
 //
 // Answers to entries and records go back on the connection that brought them. TCP's own
 // acknowledgements then travel with the frames, which halves the packets of a commit. Now and then
@@ -51,10 +41,11 @@
 #include "node/node_core.h"
 #include "ram/status.h"
 #include "runtime/clone_check.h"
+#include "runtime/peer_routes.h"
 
 namespace ram::node {
 
-class PeerLinks final : public Network {
+class PeerLinks final : public Network, private PeerRoutes::Io {
  public:
   struct Events {
     std::function<void(const Peer& from, SharedBytes frame)> on_frame;
@@ -109,57 +100,41 @@ class PeerLinks final : public Network {
   }
   void end_own_address_probe() override { clone_check_.end_probe(); }
   std::string clone_host() const override { return clone_check_.clone_host(); }
-  void forget(const std::string& address) override;
+  void forget(const std::string& address) override { routes_.forget(address); }
   std::optional<uint64_t> bytes_received(NodeId source, Lane lane) const override {
     return inbound_.bytes_received(source, lane);
   }
 
  private:
+  // What a route of PeerRoutes needs for its I/O.
   struct Outbound {
-    std::unique_ptr<net::Link> link;  // null: dialling is impossible or unnecessary
-    Instant used;
-    NodeId peer;          // the node that last answered at this address
-    std::string carrier;  // another address of that peer, whose link is used; empty: none
-    Instant next_probe = Instant::min();  // on the control lane: when an answer must take it
-    NodeId claimant = {};  // the last node for whose claim to this address it was dialled again
-    NodeId member = {};    // the process that locate() last expected here
-    Instant located = {};  // when it did
-    NodeId resuming = {};  // the only claimant, when locate() was last called without an id
-    net::Endpoint reached = {};  // where `peer` answered; its carrier may lead there another way
-    std::unique_ptr<net::Resolver> resolver = nullptr;  // made when it leads to a wrong node
+    std::unique_ptr<net::Link> link;  // null: the route shares a link, or its address is invalid
+    std::unique_ptr<net::Resolver> resolver;  // made by the first look_up()
+    Instant next_probe = Instant::min();      // on the control lane: when an answer must take it
   };
   using ByAddress = std::map<std::string, Outbound>;
+
+  // PeerRoutes::Io.
+  void dial(const std::string& address, Lane lane,
+            const std::optional<net::Shortcut>& shortcut) override;
+  void set_shortcut(const std::string& address, Lane lane,
+                    const std::optional<net::Shortcut>& shortcut) override;
+  void close(const std::string& address, Lane lane) override;
+  void look_up(const std::string& address) override;
+  void drop(const std::string& address, Lane lane) override;
 
   ByAddress& lane_of(Lane lane) { return links_[static_cast<size_t>(lane)]; }
   Duration dead_after(Lane lane) const;
   // Null: there is none.
   const net::Link* control_link(const std::string& address) const;
-  // The control link that carries the traffic for `address`. Null: none is up.
-  const net::Link* live_control_link(const std::string& address) const;
-  // Where that link is up.
-  std::optional<net::Shortcut> shortcut_by_control(const std::string& address) const;
-  // Makes the other lanes lead where the control link does.
-  void follow_control(const std::string& address);
-  // The link of `to.carrier`. Null: it is gone, or leads to another node.
-  Outbound* carrier_of(const Outbound& to, Lane lane);
-  void dial_again(const std::string& address, Lane lane, Outbound& to);
-  void set_shortcut(const std::string& address, Lane lane,
-                    const std::optional<net::Shortcut>& shortcut);
-  std::unique_ptr<net::Link> dial(const std::string& address, Lane lane);
+  net::LinkEvents events_of(const std::string& address, Lane lane);
   // Whether sending `frame` would neither dial nor cut a link. A visitor may do neither.
   bool only_writes(const std::string& address, Lane lane, const Pieces& frame) const;
   // Null: there is no link.
   net::Link* link_to(const std::string& address, Lane lane);
   void on_up(const std::string& address, Lane lane, NodeId peer);
+  void on_down(const std::string& address, Lane lane, std::string_view reason);
   void on_connected(const net::PeerInfo& from);
-  void on_disconnected(const net::PeerInfo& from);
-  void lives_at(NodeId peer, const std::string& address);
-  // Whether `address` leads to another node than those that claim it, or else than its member. With
-  // neither, any address in use may, until this node knows members.
-  bool may_be_misled(const std::string& address) const;
-  void look_up_again(const std::string& address, Outbound& to);
-  void on_control_down(const std::string& address, std::string_view reason);
-  void close_unused(Instant now, bool though_up);
   // Starts the periodic review of all links.
   void sweep();
 
@@ -167,14 +142,11 @@ class PeerLinks final : public Network {
   Log& log_;
   Random random_;
   Timeouts timeouts_;
-  const Duration unused_max_;
   const Events events_;
   const std::unique_ptr<net::PeerSecurity> security_;
   net::Hello self_;
   net::Lookup lookup_;
-  bool knows_members_ = false;  // locate() has named one since become()
-  // The nodes that have a control link to this one, by the address that they claim. Oldest first.
-  std::map<std::string, std::vector<NodeId>> claimants_;
+  PeerRoutes routes_;
   CloneCheck clone_check_{loop_, random_, [this] { events_.on_link_up(self_.address); }};
   net::Inbound inbound_;
   std::array<ByAddress, kLaneCount> links_;  // by Lane

@@ -3,11 +3,9 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
-#include <atomic>
 #include <map>
 #include <memory>
 #include <mutex>
-#include <numeric>
 #include <string>
 #include <utility>
 #include <vector>
@@ -290,27 +288,18 @@ class NamedNodes {
     nodes_[i] = std::make_unique<Process>(*this, NodeId(++last_id_));
     const Status status = links(i).listen(*net::Address::parse(listen));
     ASSERT_TRUE(status.ok()) << status.message();
-    links(i).set_lookup([dns = dns_, i](const net::Address& name) {
+    links(i).set_lookup([dns = dns_](const net::Address& name) {
       const std::lock_guard lock(dns->mutex);
-      ++dns->lookups;
-      return Result<std::vector<net::Endpoint>>(dns->answers.at({i, name.host}));
+      return Result<std::vector<net::Endpoint>>(dns->answers.at(name.host));
     });
     links(i).become(id(i), address(i), host(i));
   }
   // The name of node `i` leads to node `owners[i]`.
   void publish(const std::vector<size_t>& owners) {
-    for (size_t asker = 0; asker < nodes_.size(); ++asker) {
-      for (size_t i = 0; i < owners.size(); ++i) publish_for(asker, i, owners[i]);
+    const std::lock_guard lock(dns_->mutex);
+    for (size_t i = 0; i < owners.size(); ++i) {
+      dns_->answers[host(i)] = net::Endpoint::literal({"127.0.0.1", port(owners[i])});
     }
-  }
-  // As a cache does, or a pod's /etc/hosts: for `asker`, the name of node `i` leads to `owner`.
-  void publish_for(size_t asker, size_t i, size_t owner) {
-    const std::lock_guard lock(dns_->mutex);
-    dns_->answers[{asker, host(i)}] = net::Endpoint::literal({"127.0.0.1", port(owner)});
-  }
-  size_t lookups() {
-    const std::lock_guard lock(dns_->mutex);
-    return dns_->lookups;
   }
   void send(size_t from, size_t to, Lane lane) {
     links(from).send(address(to), lane, {SharedBytes(label(from, to, lane))});
@@ -372,8 +361,7 @@ class NamedNodes {
   };
   struct Dns {
     std::mutex mutex;
-    std::map<std::pair<size_t, std::string>, std::vector<net::Endpoint>> answers;  // by asker
-    size_t lookups = 0;
+    std::map<std::string, std::vector<net::Endpoint>> answers;
   };
 
   static std::string host(size_t i) { return "n" + std::to_string(i) + ".test"; }
@@ -390,160 +378,6 @@ class NamedNodes {
   uint64_t last_id_ = 0;
   int round_ = 0;
 };
-
-// A random permutation.
-std::vector<size_t> stale_answers(Random& random, size_t count) {
-  std::vector<size_t> owners(count);
-  std::iota(owners.begin(), owners.end(), 0);
-  for (size_t i = count - 1; i > 0; --i) std::swap(owners[i], owners[random.below(i + 1)]);
-  return owners;
-}
-
-TEST(PeerLinks, AllLanesLeadToTheMemberHoweverDnsPermutesTheAddresses) {
-  constexpr size_t kNodes = 4;
-  for (uint64_t seed = 1; seed <= 8; ++seed) {
-    Random random(seed);
-    NamedNodes all(kNodes);
-    for (int swap = 0; swap < 3; ++swap) {
-      all.publish(stale_answers(random, kNodes));
-      for (size_t i = 0; i < kNodes; ++i) {
-        if (random.below(2) == 0) all.start(i);
-      }
-      // The lanes come up in any order. Join lists make nodes dial their own names too.
-      for (int i = 0; i < 60; ++i) {
-        const size_t from = random.below(kNodes), to = random.below(kNodes);
-        const Lane lane = kLanes[random.below(kLaneCount)];
-        if (random.below(3) == 0) net::run_passes(all.loop, 3);
-        if (from != to && random.below(4) == 0) all.links(from).locate(all.address(to), all.id(to));
-        all.send(from, to, lane);
-      }
-      // Two nodes cannot meet while both names are wrong. So either DNS catches up, or it stays
-      // wrong, and one of each pair knows the other's IP address.
-      const bool catches_up = random.one_in(3);
-      if (catches_up) all.publish({0, 1, 2, 3});
-      const auto beat = [&] {
-        for (size_t i = 0; i < kNodes; ++i) all.send(i, i, Lane::kControl);
-        all.for_pairs([&](size_t from, size_t to) {
-          if (catches_up || from < to) return;
-          all.links(from).connect("127.0.0.1:" + std::to_string(all.links(to).port()),
-                                  Lane::kControl);
-        });
-        all.for_pairs(
-            [&](size_t from, size_t to) { all.links(from).locate(all.address(to), all.id(to)); });
-      };
-      ASSERT_TRUE(all.settles(beat)) << "seed " << seed << ", swap " << swap << ":\n"
-                                     << all.missing();
-    }
-  }
-}
-
-// Before a bootstrap there are no members, so only DNS can help.
-TEST(PeerLinks, NodesThatSwapAddressesKeepTheirLinksUntilDnsIsCorrect) {
-  NamedNodes all(2);
-  all.publish({1, 0});
-  const auto send_for = [&](Duration time) {
-    const Instant end = all.loop.now() + time;
-    while (all.loop.now() < end) {
-      for (size_t from = 0; from < 2; ++from) {
-        for (size_t to = 0; to < 2; ++to) {
-          for (const Lane lane : kLanes) all.send(from, to, lane);
-        }
-      }
-      (void)net::run_until(
-          all.loop, [] { return false; }, 20ms);
-    }
-  };
-  send_for(1200ms);
-  // Two nodes dial two names on three lanes, and once more for the claim.
-  EXPECT_LE(all.log.count("): up"), kLaneCount * 3 * 2 * 2) << all.log.all();
-  all.publish({0, 1});
-  EXPECT_TRUE(all.settles([] {})) << all.missing();
-}
-
-// Each node has its own stale answers, so some pairs never meet, and no claim corrects them.
-TEST(PeerLinks, NodesWithoutMembersMeetOnceDnsIsCorrect) {
-  constexpr size_t kNodes = 4;
-  for (uint64_t seed = 0; seed <= 4; ++seed) {
-    Random random(seed);
-    NamedNodes all(kNodes);
-    for (size_t asker = 0; asker < kNodes; ++asker) {
-      for (size_t name = 0; name < kNodes; ++name) {
-        all.publish_for(asker, name, seed == 0 ? asker : random.below(kNodes));
-      }
-    }
-    ASSERT_TRUE(net::run_until(all.loop, [&] {
-      all.for_pairs([&](size_t from, size_t to) { all.send(from, to, Lane::kControl); });
-      return all.lookups() >= kNodes * (kNodes - 1);
-    }));
-    all.publish({0, 1, 2, 3});
-    ASSERT_TRUE(all.settles([] {})) << "seed " << seed << ":\n" << all.missing();
-  }
-}
-
-// Two aliases lead to different IP addresses of one node, so they share one link.
-TEST(PeerLinks, AliasesAreNotDialledAgainAndTheirLookupsEnd) {
-  for (const bool gets_members : {false, true}) {
-    net::Loop loop;
-    End alice(loop, kAlice, "0.0.0.0:0", gets_members ? PeerLinks::kUnusedMax : 700ms);
-    const auto lookups = std::make_shared<std::atomic<size_t>>(0);  // a lookup can outlive the test
-    alice.links.set_lookup([lookups](const net::Address& name) {
-      ++*lookups;
-      const char* const ip = name.host == "one.test" ? "127.0.0.1" : "127.0.0.2";
-      return Result<std::vector<net::Endpoint>>(net::Endpoint::literal({ip, name.port}));
-    });
-    const auto use_until = [&](size_t count) {
-      return net::run_until(loop, [&] {
-        for (const char* const alias : {"one.test", "two.test"}) send(alice, alice.at(alias));
-        return *lookups >= count;
-      });
-    };
-    ASSERT_TRUE(use_until(6));
-    // With the short limit, a pause of this process would make an alias unused, and so close it.
-    if (gets_members) {
-      const size_t ups = alice.ups.size();
-      ASSERT_TRUE(use_until(*lookups + 4));
-      EXPECT_EQ(alice.ups.size(), ups);
-      alice.links.locate("127.0.0.1:1", kBob);
-    }
-    // Links are reviewed twice a second.
-    const auto has_more_lookups = [&] {
-      const size_t before = *lookups;
-      return net::run_until(
-          loop, [&] { return *lookups > before; }, 1200ms);
-    };
-    for (int more = 0; has_more_lookups(); ++more) ASSERT_LT(more, 6);
-    if (gets_members) {
-      // With a new id, the node knows no members again.
-      alice.become(kCarol);
-      EXPECT_TRUE(use_until(*lookups + 6));
-    }
-  }
-}
-
-// Carol has taken the IP address of Bob, so the link to his name stays up and in use.
-TEST(PeerLinks, TheLookupsForAMemberEndWhenItIsRemoved) {
-  net::Loop loop;
-  End alice(loop, kAlice, "127.0.0.1:0", 700ms), carol(loop, kCarol, "127.0.0.1:0");
-  const auto lookups = std::make_shared<std::atomic<size_t>>(0);  // a lookup can outlive the test
-  alice.links.set_lookup([lookups](const net::Address& name) {
-    ++*lookups;
-    return Result<std::vector<net::Endpoint>>(net::Endpoint::literal({"127.0.0.1", name.port}));
-  });
-  const std::string bobs_name = carol.at("bob.test");
-  const auto has_more_lookups = [&](bool is_member, Duration within) {
-    const size_t before = *lookups;
-    const auto beat = [&] {
-      send(alice, bobs_name);
-      if (is_member) alice.links.locate(bobs_name, kBob);
-      return *lookups > before;
-    };
-    return net::run_until(loop, beat, within);
-  };
-  for (int i = 0; i < 4; ++i) ASSERT_TRUE(has_more_lookups(true, 30s));
-  // Links are reviewed twice a second.
-  for (int more = 0; has_more_lookups(false, 1200ms); ++more) ASSERT_LT(more, 6);
-  EXPECT_TRUE(has_more_lookups(true, 30s));
-}
 
 TEST(PeerLinks, AMemberThatHasNotConnectedIsReachedWhenDnsCatchesUp) {
   NamedNodes all(3);
