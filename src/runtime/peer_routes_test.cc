@@ -15,7 +15,7 @@
 namespace ram::node::model {
 namespace {
 
-constexpr uint64_t kSeeds = 30;
+constexpr uint64_t kSeeds = 100;
 
 // Each machine has two IP addresses. Names lead to the first, and aliases to the second.
 net::Endpoint ip_of(size_t machine, bool is_alias = false) {
@@ -239,6 +239,9 @@ class Cluster {
       if (is_shaking_ && random().one_in(2)) continue;  // the lanes come up in any order
       const NodeId receiver = process.send(to.name, lane);
       EXPECT_NE(receiver, kCopy) << "a frame has reached a copy";
+      if (const NodeId control = process.routes.live_peer(to.name); control && receiver) {
+        EXPECT_EQ(receiver, control) << "the lanes lead to different processes";
+      }
       if (to.process != nullptr && receiver == to.process->id) continue;
       lost_ += "\n" + from.name + " to " + to.name + ", " + std::string(net::lane_name(lane));
     }
@@ -326,6 +329,29 @@ TEST(PeerRoutes, AllLanesReachTheMembersIfOneOfEachPairHasTheRightAnswer) {
       ASSERT_TRUE(cluster.lookups_end());
     }
   });
+}
+
+TEST(PeerRoutes, AnUnclaimedNameIsLookedUpOnlyWhileTheNodeKnowsNoMembers) {
+  Network network(1);
+  network.dns = [](const Process&, const std::string&) { return Endpoints{ip_of(1)}; };
+  Process process(network, NodeId(1), "self.test:1", {ip_of(0)});
+  const Process peer(network, NodeId(2), "peer.test:1", {ip_of(1)});
+  const auto lookups_go_on = [&] {
+    size_t halfway = 0;
+    for (int tick = 0; tick < 40; ++tick) {
+      if (tick == 20) halfway = network.lookups;
+      network.now += kTick;
+      process.send("alias.test:1", Lane::kControl);
+      process.tick();
+    }
+    EXPECT_EQ(process.routes.live_peer("alias.test:1"), peer.id);
+    return network.lookups > halfway;
+  };
+  EXPECT_TRUE(lookups_go_on());
+  process.routes.locate(network.now, peer.address, peer.id);
+  EXPECT_FALSE(lookups_go_on());
+  process.become(NodeId(3));
+  EXPECT_TRUE(lookups_go_on());
 }
 
 TEST(PeerRoutes, AFullLaneMakesRoomOnlyByDroppingUnusedRoutes) {

@@ -42,7 +42,7 @@ struct Network {
   // An empty answer is a failure.
   std::function<Endpoints(const Process& asker, const std::string& name)> dns;
   size_t lookups = 0;
-  size_t connections = 0;
+  size_t connections = 0;  // that have come up; a link that is down retries for ever
 };
 
 class Process final : private PeerRoutes::Io {
@@ -171,6 +171,7 @@ class Process final : private PeerRoutes::Io {
     if (link.connection->is_open) {
       if (std::exchange(link.is_up, true)) return;
       link.up_since = network_.now;
+      ++network_.connections;
       routes.on_up(network_.now, to, lane, link.connection->acceptor, link.connection->at);
       return;
     }
@@ -206,7 +207,6 @@ class Process final : private PeerRoutes::Io {
   }
 
   void accept(const std::shared_ptr<Connection>& connection) {
-    ++network_.connections;
     const net::PeerInfo& from = connection->from;
     if (const auto old = std::exchange(accepted_[{from.source, from.lane}], connection)) {
       old->is_open = false;
