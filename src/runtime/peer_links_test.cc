@@ -389,7 +389,8 @@ TEST(PeerLinks, AMemberThatHasNotConnectedIsReachedWhenDnsCatchesUp) {
           all.send(0, 1, Lane::kLog);
           all.send(0, 1, Lane::kControl);
           all.links(0).locate(all.address(1), all.id(1));
-          return all.links(node).bytes_received(all.id(0), Lane::kLog) > 0U;
+          return all.links(0).is_running(all.address(1)) &&
+                 all.links(node).bytes_received(all.id(0), Lane::kLog) > 0U;
         },
         8s);
   };
