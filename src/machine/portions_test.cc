@@ -77,9 +77,13 @@ TEST(MachinePortions, AllTakeEffectOrNone) {
 TEST(MachinePortions, PayForTheVersionsThatTheyLeave) {
   Node node;
   node.run(Transaction().put("k", std::string(kValueBytesMax / 2, 'v')));
-  Transaction appends;
-  for (int i = 0; i < 100; ++i) appends.step(Step::kPortion).append("k", "v");
-  EXPECT_EQ(node.run(appends), "too large");
+  const auto renewals = [](Step step) {
+    Transaction all;
+    for (int i = 0; i < 100; ++i) all.step(step).end_in("k", 9'000);
+    return all;
+  };
+  EXPECT_EQ(node.run(renewals(Step::kPortion)), "too large");
+  EXPECT_EQ(node.run(renewals(Step::kAll)).substr(0, 3), "r2 ");
 }
 
 // The string leaves its buffer when it becomes paged, and the next key takes that buffer.

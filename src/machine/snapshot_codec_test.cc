@@ -380,7 +380,7 @@ TEST(StateCodec, WhatIsCutOffIsNeverComplete) {
 }
 
 // Whatever one bit is: another state, with another digest; or something the digest does not cover
-// (the index, what replies say), or no state at all.
+// (the index, the key order, what replies say), or no state at all.
 TEST(StateCodec, AChangedBitIsFoundOrHarmless) {
   std::unique_ptr<Node> node = sample();
   std::unique_ptr<FrozenState> frozen = node->machine().freeze();
@@ -396,7 +396,8 @@ TEST(StateCodec, AChangedBitIsFoundOrHarmless) {
     machine->check_invariants();
     EXPECT_EQ(machine->digest(), node->machine().digest());
   }
-  EXPECT_LT(accepted, 120u);
+  constexpr size_t kOrderBits = 64;
+  EXPECT_LT(accepted, 120 + kOrderBits);
 }
 
 TEST(StateCodec, ABadStateStaysBad) {

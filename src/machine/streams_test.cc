@@ -243,9 +243,9 @@ class StreamModel : public ::testing::Test {
 
   void read(const std::string& consumer, uint64_t count) {
     run(deliver(consumer, count));
+    model_.consumers.insert(consumer);
     for (auto id = model_.entries.upper_bound(model_.last_delivered);
          id != model_.entries.end() && count > 0; ++id, --count) {
-      model_.consumers.insert(consumer);
       model_.pending[*id] = {consumer, time_.elapsed};
       model_.last_delivered = *id;
     }
@@ -261,6 +261,7 @@ class StreamModel : public ::testing::Test {
   void claim_idle(const std::string& consumer, int64_t idle_min) {
     const StreamId from = added_[added_.size() - 1 - random_.below(200)];
     run(auto_claim(consumer, idle_min, from));
+    model_.consumers.insert(consumer);
     for (auto one = model_.pending.lower_bound(from); one != model_.pending.end();) {
       if (!model_.entries.contains(one->first)) {
         one = model_.pending.erase(one);
@@ -268,7 +269,6 @@ class StreamModel : public ::testing::Test {
       }
       if (seen_.elapsed - one->second.delivered >= idle_min) {
         one->second = {consumer, time_.elapsed, one->second.deliveries + 1};
-        model_.consumers.insert(consumer);
       }
       ++one;
     }
@@ -309,9 +309,9 @@ class StreamModel : public ::testing::Test {
     ASSERT_GT(pair_.orphans(), 1'000U);
   }
 
-  // The header, the group, and two rows for each consumer and each pending entry.
+  // The header, the field names, the group, and two rows for each consumer and each pending entry.
   uint64_t rows_without_orphans() const {
-    return 2 + model_.entries.size() + 2 * (model_.consumers.size() + model_.pending.size());
+    return 3 + model_.entries.size() + 2 * (model_.consumers.size() + model_.pending.size());
   }
 
   Pair pair_;
@@ -347,7 +347,7 @@ TEST_F(StreamModel, TheLastConsumerAndTheGroupTakeAllTheirRowsWithThem) {
   EXPECT_EQ(pair_.rows(), rows_without_orphans());
   make_orphans();
   run(on_stream({.kind = value::kStreamEraseGroup}, {"g"}));
-  EXPECT_EQ(pair_.rows(), 1 + model_.entries.size());
+  EXPECT_EQ(pair_.rows(), 2 + model_.entries.size());
 }
 
 uint32_t claimed_in(const value::Reply& reply) {

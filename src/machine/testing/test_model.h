@@ -249,8 +249,11 @@ class Model {
       case Does::kPutUntil: {
         const std::optional<End> end = end_of(parts.until);
         if (!end) return "overflow";
-        set(part.value, end);
-        if (is_past(*end)) keys.erase(part.key);
+        if (is_past(*end)) {
+          keys.erase(part.key);
+        } else {
+          set(part.value, end);
+        }
         return " -";
       }
       case Does::kPutKeeping:

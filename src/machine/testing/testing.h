@@ -147,7 +147,11 @@ class Node : public ReplySink, public ChangeSink {
     if (found == nullptr) return std::nullopt;
     const store::Entry* entry = store_->find(*found, store_->key(key));
     if (entry == nullptr) return std::nullopt;
-    return std::string(entry->value());
+    if (!entry->is_tree()) return std::string(entry->value());
+    std::string pages;
+    const tree::Version tree = entry->tree();
+    for (tree::Cursor at = tree.cursor_at(0); at.valid(); at.next()) pages += at.element().value;
+    return pages;
   }
   std::optional<std::string> value(std::string_view key) const { return value("t", key); }
 
@@ -159,8 +163,11 @@ class Node : public ReplySink, public ChangeSink {
     std::unique_ptr<store::FrozenView> view = store_->freeze();
     RAM_CHECK(view != nullptr);
     const auto add = [&](const store::Table& table, const store::Entry& entry) {
-      sum += entry_digest(digest_of(entry.key(), digest_of(table.name(), kTableSeed)),
-                          entry.revision(), entry.type(), entry.value(), entry.end());
+      const uint64_t key = digest_of(entry.key(), digest_of(table.name(), kTableSeed));
+      sum += entry.is_tree()
+                 ? tree_digest(key, entry.revision(), entry.type(), entry.tree().count(),
+                               entry.tree().digest(), entry.end())
+                 : entry_digest(key, entry.revision(), entry.type(), entry.value(), entry.end());
     };
     while (view->next(100, add)) {
     }

@@ -190,7 +190,7 @@ class SortedSetModel {
 };
 
 TEST(SortedSetOperations, AgreeWithAMapInlineAndAsATree) {
-  for (const uint64_t members : {16U, 120U, 4000U}) {
+  for (const uint64_t members : {16U, 120U, 1000U, 4000U}) {
     SCOPED_TRACE(members);
     SortedSetModel model(members, members);
     bool was_tree = false;
@@ -198,7 +198,7 @@ TEST(SortedSetOperations, AgreeWithAMapInlineAndAsATree) {
       model.step();
       was_tree = was_tree || model.is_tree();
     }
-    EXPECT_EQ(was_tree, members > 16);
+    EXPECT_EQ(was_tree, members > 128);
   }
 }
 
