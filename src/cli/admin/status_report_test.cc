@@ -182,7 +182,7 @@ TEST(StatusReport, SaysHowReadsThatAreNotLocalAreAnswered) {
                    text("reads"), text(std::move(how)), text("reads_local"), number(7)}),
             array({}))
             .table();
-    const size_t begin = table.find("\nreads   ") + 9;
+    const size_t begin = table.find("\nreads  ") + 8;
     return table.substr(begin, table.find(';', begin) - begin);
   };
   EXPECT_EQ(reads("ok", "leader", ""), "through the leader");
@@ -286,7 +286,7 @@ TEST(StatusReport, WhatIsJoiningIsSaidOnce) {
   const StatusReport report(array({text("name"), text("n1"), text("state"), text("joining"),
                                    text("role"), text("joining")}),
                             array({}));
-  EXPECT_THAT(report.table(), HasSubstr("state   joining\n"));
+  EXPECT_THAT(report.table(), HasSubstr("state  joining\n"));
 }
 
 TEST(StatusReport, ANodeWithoutAClusterSaysWhatItWaitsFor) {

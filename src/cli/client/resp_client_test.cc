@@ -95,7 +95,7 @@ TEST(ShardClient, AnErrorReplyGetsTheCodeThatSaysWhetherToRetry) {
   const std::tuple<std::string, Code, std::string> cases[] = {
       {"ERR no such shard", Code::kInvalid, "no such shard"},
       {"CLUSTERDOWN no leader", Code::kUnavailable, "no leader"},
-      {"ERR unknown command", Code::kInvalid, "[0-9.:]+ has no shards; upgrade .*"},
+      {"ERR unknown command", Code::kInvalid, "[0-9.:]+ is not a ram node; .*"},
       {"LOADING soon", Code::kJoining, "[0-9.:]+ answers: LOADING soon"},
       {"WRONGPASS no", Code::kInvalid, "[0-9.:]+ answers: WRONGPASS no"}};
   for (const auto& [reply, code, message] : cases) {
