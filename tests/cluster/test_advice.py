@@ -89,8 +89,8 @@ class Encodings(Credentials):
         latin, right = self.save("latin", ""), self.save("right", "grüße")
         latin.write_text("grüße", "latin-1")
         advice = " is not valid UTF-8, .*save the file as UTF-8"
-        node = self.nodes.add("n1", *nodes.free_ports(2),
-                              flags=("--password-file", str(latin))).start()
+        node = self.nodes.add("n1", *nodes.free_ports(2))
+        node.told("--password-file", str(latin)).start()
         node.wait_logged("latin line 1" + advice)
         self.assertEqual(self.check(node, latin)[0], 0)
         self.assertIn("WRONGPASS", self.check(node, right)[2])
