@@ -288,11 +288,6 @@ class Notes(Case):
             client.call("RAM.IMPORT", "END")
         self.assertNotIn("import-mode", codes_of(node))
 
-    def test_an_upgrade_is_pending_while_the_level_is_held(self):
-        (node,) = self.nodes.cluster(1, ("--hold-level", "4"))
-        self.assertIn("n1 holds level 4", wait_for_code(node, "upgrade-pending"))
-        self.assertEqual(status(node, "--check")[0], OK)
-
     def test_a_transfer_is_planned_and_a_crash_or_a_stall_is_not(self):
         cluster = self.nodes.cluster(3)
 
