@@ -25,6 +25,8 @@ ram_layer(NAME sim
           operator/mistakes_in_transfers.cc operator/safety.cc operator/tallies.cc
           operator/wrong_secret.cc operator/clones.cc
           fleet/fleet_run.cc fleet/orchestrator.cc fleet/pod_locks.cc fleet/service.cc
+          checkers/raise.cc raise/old_member.cc raise/raise_clients.cc raise/raise_run.cc
+          raise/stored_cluster.cc
   DEPENDS node disk consensus machine store changes channels owners base)
 # mutate.py changes this file. Outside the batches, it leaves them to the compiler cache.
 target_sources(ram_sim PRIVATE mistakes.cc)

@@ -10,6 +10,7 @@
 
 #include "sim/fleet/fleet_run.h"
 #include "sim/mutants/injected.h"
+#include "sim/raise/raise_run.h"
 #include "sim/run.h"
 #include "sim/runner.h"
 
@@ -21,13 +22,14 @@ constexpr const char* kHelp =
                [--collections] [--delay-stable] [--disks] [--shards] [--twice]
                [--single-tries] [--operator] [--small-rooms] [--visits]
                [--distant] [--controller] [--wrong-secret] [--fleet]
-               [--frozen-clocks] [--no-trace | --frames]
+               [--frozen-clocks] [--raise] [--no-trace | --frames]
            replays one run, with its trace; --frames: with every frame, too
        ram-sim --from S --count N [--nodes N] [--seconds T] [--mistake NAME]
                [--collections] [--delay-stable] [--disks] [--shards] [--twice]
                [--single-tries] [--operator] [--jobs J] [--budget SECONDS]
                [--small-rooms] [--visits] [--distant] [--controller]
-               [--wrong-secret] [--fleet] [--frozen-clocks] [--stop-at-first]
+               [--wrong-secret] [--fleet] [--frozen-clocks] [--raise]
+               [--stop-at-first]
            makes many runs, and prints the line that replays each that fails
        ram-sim --replay-file FILE [--jobs J]
            makes the runs that the lines of FILE name
@@ -51,6 +53,8 @@ constexpr const char* kHelp =
   --fleet         a service embeds ram in its pods, beside three servers or none:
                   deploys, scaling, crash loops, jobs, CPU quotas and partitions.
                   --nodes counts the pods, 3 to 64; --disks is for the servers
+  --raise         starts the nodes from data directories of level 3 or 4, which
+                  must rise to level 5; some members are dead or run an old release
   --small-rooms   gives nodes unequal rooms, in which most must drop their data to
                   receive a snapshot; an --operator also acts during a transfer
   --visits        sends most writes at a resting node without a full pass, as the
@@ -146,6 +150,10 @@ std::string parse(const std::vector<std::string>& words, Arguments& arguments) {
       options.fleet = true;
       continue;
     }
+    if (flag == "--raise") {
+      options.raise = true;
+      continue;
+    }
     if (flag == "--small-rooms") {
       options.small_rooms = true;
       continue;
@@ -205,6 +213,7 @@ std::string parse(const std::vector<std::string>& words, Arguments& arguments) {
       return flag + " is unknown";
     }
   }
+  if (options.raise) return check_raise_options(options);
   if (options.has_operator && (options.shards || options.collections || options.delay_stable)) {
     return "--operator, --controller and --wrong-secret exclude --shards, --collections, "
            "--single-tries and --delay-stable";

@@ -256,7 +256,7 @@ void Place::exit() {
   if (std::exchange(process_->is_exiting, true)) return;
   exit_status_ = core().failure();
   world_.line(name(), " exits ", exit_status_.message());
-  if (swarm_.disk.is_unattended && !exit_status_.ok() && !disk_.was_told_to_fail()) {
+  if (swarm_.disk.is_unattended && !exit_status_.ok() && !may_fail_ && !disk_.was_told_to_fail()) {
     world_.fail(name() + " exits without an I/O error: " + exit_status_.message());
   }
   world_.after(Duration(0), [this, life = life_] {
@@ -492,7 +492,7 @@ void Place::turn() {
 }
 
 void Place::after_turn() {
-  if (has_disk_ && !core().failure().ok()) return exit();
+  if (!core().failure().ok()) return exit();
   turned_(*this);
   if (has_disk_) note_saved_id();
   if (process_->is_stopping &&

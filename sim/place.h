@@ -67,6 +67,8 @@ class Place {
   void set_options(Configure configure) { configure_ = std::move(configure); }
   // While its service is disabled, start() does nothing. A running process is not affected.
   void set_enabled(bool enabled) { is_enabled_ = enabled; }
+  // An unattended process that exits without an I/O error fails the run, unless this was called.
+  void allow_failure() { may_fail_ = true; }
   // Require: !lives(). The name moves with the disk, and is given with --rename from now on.
   void set_name(std::string name) { disk_.rename_node(std::move(name)); }
   void set_address(std::string address) { setup_.address = std::move(address); }
@@ -208,6 +210,7 @@ class Place {
   bool uses_disk_;
   bool has_disk_ = false;
   bool is_enabled_ = true;
+  bool may_fail_ = false;
   Configure configure_;
   Status exit_status_;
 

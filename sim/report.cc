@@ -23,6 +23,7 @@ std::string replay_line(const RunOptions& options, const std::string& mistake) {
   if (options.disks) line += " --disks";
   if (options.shards) line += " --shards";
   if (options.fleet) line += " --fleet";
+  if (options.raise) line += " --raise";
   if (options.wrong_secret) {
     line += " --wrong-secret";
   } else if (options.has_operator) {
@@ -95,6 +96,11 @@ std::string describe(const RunCounters& c) {
     text << "fleets " << c.fleets << " (" << c.large_fleets << " of 60 nodes or more, "
          << c.full_fleets << " with all places taken), deploys " << c.deploys << ", scalings "
          << c.scalings << ", jobs " << c.jobs << "\n";
+  }
+  if (c.raises != 0) {
+    text << "raises of stored data " << c.raises << " (" << c.raise_faults
+         << " faults aimed at them), nodes that stopped for an old member "
+         << c.stops_for_old_members << "\n";
   }
   if (c.file_operations != 0) {
     text << "file operations " << c.file_operations << ", crashes of all nodes " << c.outages

@@ -35,6 +35,7 @@ struct RunOptions {
   bool frozen_clocks = false;   // long pauses stop a machine's clocks, and a device shows that
   bool wrong_secret = false;    // the operator's only mistake is a wrong cluster secret
   bool fleet = false;           // a service embeds ram; `nodes` is the number of its pods
+  bool raise = false;           // the nodes start from directories of level 3 or 4
 };
 
 // Plain numbers, so that they can be sent from one process to another, and added up.
@@ -61,6 +62,7 @@ struct RunCounters {
   uint64_t shards_emptied = 0, shard_repairs = 0;
   uint64_t mistakes = 0, advice_steps = 0, survival_tests = 0;
   uint64_t fleets = 0, large_fleets = 0, full_fleets = 0, deploys = 0, scalings = 0, jobs = 0;
+  uint64_t raises = 0, raise_faults = 0, stops_for_old_members = 0;
   uint64_t heal_ms = 0, quiet_ms = 0;
   uint64_t guarded[20] = {};
 

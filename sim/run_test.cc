@@ -78,6 +78,20 @@ TEST(Run, AnOperatorMakesMistakesAndFollowsTheAdvice) {
   EXPECT_GT(sum.survival_tests, 0u);
 }
 
+TEST(Run, StoredDataRisesToLevelFive) {
+  RunCounters sum;
+  for (uint64_t seed = 1; seed <= 12; ++seed) {
+    const RunOptions options{.seed = seed, .length = 8s, .raise = true};
+    const RunResult result = run(options);
+    EXPECT_EQ(result.failure, "") << replay_line(options);
+    sum.add(result.counters);
+  }
+  EXPECT_EQ(sum.raises, 12u);
+  EXPECT_GT(sum.raise_faults, 0u);
+  EXPECT_GT(sum.stops_for_old_members, 0u);
+  EXPECT_GT(sum.states_installed, 0u);
+}
+
 // Kills the process that writes a trace.
 class FatalTrace final : public std::streambuf {
   int_type overflow(int_type /*character*/) override {
