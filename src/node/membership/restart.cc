@@ -115,10 +115,19 @@ void Restart::on_loaded(Instant now) {
   if (found().has_state) ask();
 }
 
+// Any member may be too old for this version, and this node then leaves its files unchanged.
+bool Restart::needs_all_answers() const {
+  return stage_ == Stage::kAsking && found().has_state && found().level < kLevelServedMin;
+}
+
+// The repeated answers of some members must not prolong the wait for a dead one.
+void Restart::note_join_address(Instant now, const std::string& address) {
+  join_address_ = address;
+  if (!needs_all_answers()) heard_ = now;
+}
+
 bool Restart::has_asked_enough(Instant now) const {
-  // Any member may be too old for this version, and this node then leaves its files unchanged.
-  const bool needs_all = found().has_state && found().level < kLevelServedMin;
-  if (!join_address_.empty() && !needs_all) return true;
+  if (!join_address_.empty() && !needs_all_answers()) return true;
   // Only a node that asks nobody waits for the probe. Members send their answers to the original.
   if (!found().has_state || questions_.empty()) {
     return own_address_ != OwnAddress::kPending || now - heard_ >= node_.timeouts().silence;
@@ -378,8 +387,7 @@ bool Restart::take_answer(Instant now, const std::string& address, const Heading
   if (cluster && found().cluster && cluster != found().cluster) return true;
   if (standing.leader.empty()) return true;
   if (is_listed) listed_leader_until_ = now + node_.timeouts().no_quorum;
-  join_address_ = standing.leader;
-  heard_ = now;
+  note_join_address(now, standing.leader);
   if (found().cluster && !keeps_id()) joining_.turn_to(join_address_);
   if (is_survivor() && cluster == node_.cluster()) {
     node_.log().info("the cluster has a leader again; joining it as a new member");
@@ -391,8 +399,7 @@ bool Restart::take_answer(Instant now, const std::string& address, const Heading
 void Restart::on_recovered(Instant now, const std::string& address, ClusterId heir) {
   // A node that has begun to resume ignores this. Like any member, it is notified again later.
   if (stage_ == Stage::kSyncing && keeps_id()) return;
-  join_address_ = address;
-  heard_ = now;
+  note_join_address(now, address);
   joining_.add_member_address(address);
   node_.wake();
   if (std::exchange(was_recovered_elsewhere_, true) || found().heir.cluster == heir) return;

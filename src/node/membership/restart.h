@@ -124,6 +124,8 @@ class Restart {
   void stop_asking();
   std::set<std::string> addresses_to_ask() const;
   void ask();
+  bool needs_all_answers() const;
+  void note_join_address(Instant now, const std::string& address);
   bool has_asked_enough(Instant now) const;
   std::vector<std::string> silent_addresses(Instant now) const;
   bool names_this_node(const std::vector<std::string>& list) const;
