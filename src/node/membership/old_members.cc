@@ -1,6 +1,7 @@
 #include "node/membership/old_members.h"
 
 #include "base/level.h"
+#include "consensus/entry_log.h"
 #include "node/membership/levels.h"
 #include "node/persistence/persistence.h"
 
@@ -10,7 +11,11 @@ namespace {
 // Whether `node` is, or is about to be, a member of `cluster` below kLevelServedMin.
 bool shares_old_cluster(const LocalNode& node, const Founding& founding, const std::string& address,
                         ClusterId cluster) {
-  if (node.has_replica()) return cluster == node.cluster() && node.level_in_log() < kLevelServedMin;
+  if (node.has_replica()) {
+    // A node that waits for a snapshot has dropped its log, which may have had the raise.
+    if (node.replica().log().offset() > node.applied()) return false;
+    return cluster == node.cluster() && node.level_in_log() < kLevelServedMin;
+  }
   const Persistence* const disk = node.persistence();
   if (disk != nullptr && disk->is_loading()) return false;
   if (disk == nullptr || !disk->found().has_state) return founding.is_listed(address);
