@@ -82,6 +82,7 @@ TEST_F(Commands, SetNxGetAnswersTheValueThatWasInItsWay) {
   one.type("SET a new NX GET\r\nGET a\r\n");
   other.type("DEL a\r\n");
   front_->turn();
+  front_->turn();  // the writes of several clients are kept for one more turn
   // Both are applied before the front hears of the first.
   ASSERT_EQ(fake_node().run_writes(), 2U);
   settle();

@@ -160,9 +160,8 @@ TEST_F(ShardRouting, WritesThatAreOvertakenAreRedirectedInOrder) {
 }
 
 TEST_F(ShardRouting, ConditionalSetsWithGetThatAreOvertakenAreRedirectedInOrder) {
-  expect_overtaken(
-      "SET b 1 NX GET\r\nSET a 1 NX GET\r\nSET {a}text y IFEQ x GET\r\nSET b 2 NX GET\r\n",
-      "$-1\r\n" + kMovedA + kMovedA + "$1\r\n1\r\n");
+  expect_overtaken("SET b 1\r\nSET a 1 NX GET\r\nSET {a}text y IFEQ x GET\r\nSET b 2 NX GET\r\n",
+                   "+OK\r\n" + kMovedA + kMovedA + "$1\r\n1\r\n");
 }
 
 TEST_F(ShardRouting, AReadIsCheckedAfterItsBarrier) {

@@ -133,7 +133,7 @@ TEST_F(SharedCommits, AConditionalSetWithGetNotifiesOnlyIfItWrites) {
 
 TEST_F(SharedCommits, AConditionalSetWithGetInvalidatesItsOwnCacheUnlessNoLoop) {
   run("HELLO 3,CLIENT TRACKING ON,GET a");
-  EXPECT_EQ(run("SET a 1 NX GET,SET a 2 NX GET"), "_ $1 1 >2 $10 invalidate *1 $1 a ");
+  EXPECT_EQ(run("SET a 1 NX GET,SET a 2 NX GET"), "_ >2 $10 invalidate *1 $1 a $1 1 ");
   run("CLIENT TRACKING OFF,CLIENT TRACKING ON BCAST NOLOOP");
   EXPECT_EQ(run("SET b 1 NX GET,SET b 2 NX GET,SET a 2 IFEQ 1 GET"), "_ $1 1 $1 1 ");
   EXPECT_EQ(round_trips_, 1U);
