@@ -45,6 +45,12 @@ bool a_key_is_too_long(const Command& command, Words words) {
   return found;
 }
 
+// Out of line, so that other writes do not pay for it.
+[[gnu::noinline]] size_t old_value_bytes(const Node& node, const Client& client,
+                                         const Command& command, Words words) {
+  return expected_reply_bytes(node.moment(), client.table, command, words);
+}
+
 // Recognizes the start of an HTTP request, as from a browser or a scraper. No Redis client sends
 // this.
 bool is_http(Words words) {
@@ -385,6 +391,9 @@ void Pipeline::check_reads(size_t first, size_t first_word) {
       return true;
     });
   }
+  // The result of a batch with steps has its own copy of the old value, so a deep pipeline must pay
+  // for those copies. Unless memory is ample, admit_request() has seen to that.
+  const bool owes_copy = batch.steps() > 0 && front_.memory().is_ample();
   const uint32_t index = connection_.commit(batch, parser_.size());
   enqueue({.command = &command,
            .kind = Kind::kWrite,
@@ -395,6 +404,7 @@ void Pipeline::check_reads(size_t first, size_t first_word) {
            .answer = call.answer,
            .begin = parsed_ + parser_.size()},
           words);
+  if (owes_copy) charge_last(old_value_bytes(front_.node(), client_, command, words));
   return true;
 }
 

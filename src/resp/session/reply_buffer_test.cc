@@ -52,6 +52,23 @@ TEST_F(LongStrings, AreCopiedForOtherKindsOfReply) {
   EXPECT_EQ(take_shared_count(), 0U);
 }
 
+TEST_F(LongStrings, ThatAreCopiedLimitThePipelineEvenIfMemoryIsAmple) {
+  constexpr size_t kSize = size_t{256} << 10;
+  FrontOptions options;
+  options.reply_bytes_max = 2 * kSize;
+  options.all_unread_bytes_max = 100 * kSize;
+  make_front(options);
+  const std::string a = put("a", 'v', kSize);
+  ASSERT_TRUE(front_->memory().is_ample());
+  TestClient& client = *clients_.front();
+  for (int i = 0; i < 50; ++i) client.type("SET a x NX GET\r\n");
+  front_->turn();
+  EXPECT_GT(client.connection.queued(), 1U);
+  EXPECT_LE(client.connection.queued() * kSize, front_->memory().window());
+  settle();
+  EXPECT_EQ(client.replies().size(), 50 * a.size());
+}
+
 TEST_F(LongStrings, CountTowardsTheLimits) {
   FrontOptions options;
   options.reply_bytes_max = options.output_bytes_max = 3 * kSharedStringBytesMin;
