@@ -32,8 +32,6 @@ class RAM_EXPORT Detail {
   // Adds any operation of the log to `batch`, which copies its strings.
   static Batch& add(Batch& batch, const value::Operation& operation);
 
-  // The format level, as far as this node has applied it. It only rises.
-  static uint8_t level(const Moment& moment);
   // This node's estimate of cluster time, which stands still during an Attempt.
   static int64_t cluster_time_ms(const Moment& moment);
   // Marks a Moment that stays open across iterations of its thread's event loop. The thread's other

@@ -354,10 +354,6 @@ size_t work_of_edits(const Attempt& attempt) {
   return MomentAccess::inside(attempt).attempt->work_bytes();
 }
 
-uint8_t Detail::level(const Moment& moment) {
-  return static_cast<uint8_t>(Moment::Inside::of(moment).reading->store().level());
-}
-
 int64_t Detail::cluster_time_ms(const Moment& moment) {
   const Moment::Inside& inside = Moment::Inside::of(moment);
   return static_cast<int64_t>(inside.attempt == nullptr ? inside.slot.time_now()
