@@ -465,7 +465,7 @@ class Monitoring(unittest.TestCase):
             asked, bounds = re.subn(r" (==|<|>) [^(){}]+$", "", rule["expr"])
             self.assertEqual(bounds, 1, rule["expr"])
             needs_note = "memory-low" in asked or "writes-delayed" in asked
-            self.wait_for_numbers(asked.replace(" unless ", " and ") if needs_note else asked)
+            self.wait_for_numbers(asked.replace(" == 1", " == 0") if needs_note else asked)
 
         # What was so while the nodes started is pending until the rules are looked at again.
         nodes.wait_until(lambda: not self.alerts() - self.alerts_of_a_busy_machine(),
