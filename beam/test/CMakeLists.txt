@@ -50,10 +50,6 @@ ram_script_test(NAME beam_bugs LABELS process long TIMEOUT 1800 NEEDS
   COMMAND python3 ${PROJECT_SOURCE_DIR}/sim/mutants/check_beam.py)
 set_tests_properties(beam_bugs PROPERTIES FIXTURES_REQUIRED beam)
 
-ram_script_test(NAME beam_released_member LABELS process long TIMEOUT 1800 NEEDS
-  COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run released)
-set_tests_properties(beam_released_member PROPERTIES FIXTURES_REQUIRED beam)
-
 foreach(part IN ITEMS deploy outage sessions)
   ram_script_test(NAME beam_${part}_long LABELS process long TIMEOUT 1800 NEEDS
     COMMAND ${CMAKE_COMMAND} -E env RAM_LONG=1 ${CMAKE_CURRENT_SOURCE_DIR}/run ram_${part}_SUITE)

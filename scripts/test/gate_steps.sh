@@ -1,12 +1,13 @@
 # Sourced by ./test: `./test release`, the release gate. Its steps must pass on one clean commit.
 
 # Name, budget in minutes on two 2 GHz cores from empty caches, and purpose. gate-seeds runs beside
-# machine, so the whole has a budget of 150 minutes.
+# machine, so the whole has a budget of 160 minutes.
 gate_table='
 build         12  the release build
 machine       42  systemd, Docker, memory limits and a power cut, in a virtual machine
 gate-seeds    42  the simulator: about 7,800 fixed seeds
 gate-clusters 31  real clusters under faults, most at a quarter of their rounds
+gate-upgrade   8  clusters of the last release are upgraded under load
 gate-protocol 27  every write, job queues, the long Erlang suites, generated commands, ioredis
 gate-tsan     12  the server under the thread sanitizer, with three I/O threads
 gate-package  15  the Debian packages from source, in a Debian 13 root
@@ -95,6 +96,13 @@ run_gate_tests() {
 
 step_gate_clusters() {
   run_gate_tests clusters
+  end
+}
+
+step_gate_upgrade() {
+  run_command python3 -B tests/cluster/released.py
+  build_preset release ram check_history packet_switch hand_off embedded_server &&
+    run_ctest release -L upgrade -j "$jobs"
   end
 }
 

@@ -16,7 +16,6 @@ from names import Entry
 # first pattern that matches counts, and None leaves the test to `./test long`.
 PARTS: dict[str, dict[str, int | None]] = {
     "clusters": {
-        r"cluster_(upgrade.*|.*_0_\d+)": None,
         # These mostly wait, and have no rounds to cut.
         r"cluster_(compaction_long|dead_member|light_rest_long|idle_disk_long)": None,
         r"cluster_big_state": 1,

@@ -14,7 +14,6 @@ lint-all     20  clang-tidy over all new files, changed or not
 bugs         10  a copy of src/ with injected bugs, which seeds and tests must catch (sim/mutants)
 rare-bugs    10  the injected bugs that need many seeds
 asan-units   15  the unit tests under the address and undefined-behaviour sanitizers
-upgrades     20  upgrades from the older releases
 stability    10  elections and local reads on saturated cores, and over 20 ms links
 endurance    65  a durable cluster stays within its memory bound for an hour, and leaks nothing
 debian13      8  GCC 14, in a Debian 13 root
@@ -160,16 +159,8 @@ step_protocol() {
   end
 }
 
-tests_of_upgrades='^cluster_(upgrade.*|.*_0_[0-9]+)$'
-
 step_clusters() {
-  build_preset release &&
-    run_ctest release -L long -R '^cluster_' -E "$tests_of_upgrades" -j "$jobs"
-  end
-}
-
-step_upgrades() {
-  build_preset release && run_ctest release -L long -R "$tests_of_upgrades" -j "$jobs"
+  build_preset release && run_ctest release -L long -R '^cluster_' -j "$jobs"
   end
 }
 
@@ -221,9 +212,7 @@ step_machine() {
 
 step_kubernetes() {
   if build_preset release ram ram_nif fleet_service; then
-    # The rehearsal has no network, so it cannot build these itself.
-    run_command python3 -B tests/cluster/released.py 0.7.0
-    run_command python3 -B tests/cluster/released.py 0.8.0
+    # The rehearsal has no network, so it cannot build this itself.
     run_command beam/build --from build/release
     run_command tests/kubernetes/run build/release
     grep -E '^(== |  (pause|found))' "$out" || true

@@ -153,26 +153,15 @@ foreach(case IN ITEMS Rejections Authorities Limits FullDisks SlowHandshakes)
   ram_cluster_test(advice_${case} FILE advice CASES ${case} LABELS more)
 endforeach()
 ram_cluster_test(released)
-# These run 0.6.0, which the step `more` builds first.
-ram_cluster_test(security_0_6 FILE security CASES WithRelease LABELS more TIMEOUT 1800)
-ram_cluster_test(mistakes_0_6 FILE mistakes CASES WithReleaseMemoryOptions LABELS more TIMEOUT 1800)
+# These run the last release, which the steps `more` and `gate-upgrade` build first.
 foreach(case IN ITEMS MemoryOnly Durable Sharded)
-  ram_cluster_test(upgrade_0_6_${case} FILE upgrade_0_6 CASES ${case} LABELS more TIMEOUT 1800)
+  ram_cluster_test(upgrade_${case} FILE upgrade CASES ${case} LABELS more upgrade TIMEOUT 1800
+                   NEEDS embedded_server ENVIRONMENT RAM_EMBEDDED=$<TARGET_FILE:embedded_server>)
 endforeach()
-# These build another release.
-foreach(part IN ITEMS upgrade upgrade_0_2 upgrade_0_3 upgrade_0_4 upgrade_0_5 upgrade_0_7
-                      upgrade_backups)
-  ram_cluster_test(${part} LABELS long TIMEOUT 3300)
+foreach(case IN ITEMS RunningMembers Newcomers Frozen Partitioned)
+  ram_cluster_test(upgrade_${case} FILE upgrade_old_members CASES ${case} LABELS more upgrade
+                   TIMEOUT 1800)
 endforeach()
-ram_cluster_test(upgrade_0_8 FILE upgrade_0_7 LABELS long TIMEOUT 3300
-                 ENVIRONMENT RAM_RELEASED=0.8.0)
-ram_cluster_test(restore_0_5 FILE restore CASES WithRelease05 LABELS long TIMEOUT 3300)
-ram_cluster_test(mistakes_0_5 FILE mistakes CASES WithReleaseMemoryOptions WithReleaseLeave
-                 LABELS long TIMEOUT 3300 ENVIRONMENT RAM_RELEASED=0.5.0)
-ram_cluster_test(shard_faults_0_3 FILE shard_faults CASES Setups LABELS long TIMEOUT 3300)
-ram_cluster_test(shard_tools_0_4 FILE shard_tools CASES WithRelease04 LABELS long TIMEOUT 3300)
-ram_cluster_test(security_0_1 FILE security CASES WithRelease LABELS long TIMEOUT 3300
-                 ENVIRONMENT RAM_RELEASED=0.1.0)
 # These take half a minute or more. `systemd` needs that package.
 foreach(part IN ITEMS
     bad_disks blocking controlled disk_recovery disk_upkeep dump durable_votes full_disks hand_off
@@ -195,7 +184,7 @@ endfunction()
 ram_long_cluster_test(splits_long 12 FILE splits
   ENVIRONMENT RAM_SPLIT_ROUNDS=15 RAM_SPLIT_KILLS=40 RAM_SPLIT_OPERATIONS=2000
               RAM_FLAP_SECONDS=120 RAM_FLAP_LONGEST_MS=10000)
-ram_long_cluster_test(shard_faults 10 CASES Splits Repairs ENVIRONMENT RAM_SHARD_ROUNDS=20)
+ram_long_cluster_test(shard_faults 10 ENVIRONMENT RAM_SHARD_ROUNDS=20)
 ram_long_cluster_test(chaos 9 ENVIRONMENT RAM_CHAOS_ROUNDS=150)
 ram_long_cluster_test(hand_off_splits 9
   ENVIRONMENT RAM_HAND_OFF_ROUNDS=15 RAM_HAND_OFFS_BETWEEN=50000 RAM_BAD_NETWORK_SECONDS=60)

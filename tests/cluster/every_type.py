@@ -2,6 +2,7 @@
 
 # A collection of 3 elements is stored inline, and one of 300 as a tree.
 SIZES = (3, 300)
+LIBRARY = "#!lua name=l\nredis.register_function('one', function() return 1 end)"
 
 
 def writes_of_every_type(suffix, size):

@@ -1,12 +1,11 @@
-"""`ram` as it was released, for tests of upgrades: built from its commit, once, below the user's
-cache folder. `released.py [VERSION]` builds it ahead of the tests. `released.py --package` builds
-the Debian package of the newest release."""
+"""The last release in scripts/releases.py, for tests of upgrades. It is built from its commit,
+once, below the user's cache folder. `released.py` builds its programs ahead of the tests, and
+`released.py --package` builds its Debian package."""
 
 import collections
 import fcntl
 import os
 import pathlib
-import platform
 import shutil
 import subprocess
 import sys
@@ -18,9 +17,8 @@ sys.path.append(str(ROOT / "scripts"))
 import user_cache  # noqa: E402
 from releases import COMMITS  # noqa: E402
 
-# `./test checks` builds this one. Only long tests may use the others.
-LAST = "0.6.0"
-NEED_BOOST = ("0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0")
+VERSION, COMMIT = list(COMMITS.items())[-1]
+PROGRAMS = "ram", "embedded_server"
 SOURCE = pathlib.Path(os.environ.get("RAM_SOURCE_DIR", ROOT))
 BUILD = pathlib.Path(os.environ.get("RAM_BUILD_DIR", "build/release"))
 CACHE = user_cache.FOLDER / "ram-releases"
@@ -76,37 +74,25 @@ def _unpack(commit, target):
     partial.rename(target)
 
 
-def _unpack_boost(work, lock):
-    """Boost 1.81 for Debian 12. Installing it would remove the default version, and the packages
-    that need that. Returns its prefix."""
-    _run(["env", "-C", work, "apt-get", "download", "-qq", "libboost1.81-dev"], lock)
-    _run(["dpkg-deb", "--extract", max(work.glob("libboost*.deb")), work / "boost"], lock)
-    return work / "boost/usr"
-
-
-def _build(version, work, lock):
-    """Continues where an interrupted build has stopped."""
+def _build(work, lock):
+    """Returns the programs. Continues where an interrupted build has stopped."""
     source = work / "source"
     if not source.exists():
-        _unpack(COMMITS[version], source)
+        _unpack(COMMIT, source)
     settings = pathlib.Path(__file__).resolve().with_suffix(".cmake")
     # Not optimised: these tests move little data, and the build is shorter.
     flags = ["-DCMAKE_BUILD_TYPE=Debug", "-DCMAKE_CXX_FLAGS_DEBUG=-O0 -w", "-DCMAKE_C_FLAGS_DEBUG=",
-             "-DRAM_TESTS=OFF", "-DRAM_PRECOMPILE=ON", "--no-warn-unused-cli",
-             f"-DCMAKE_PROJECT_ram_INCLUDE={settings}",
+             "-DRAM_TESTS=OFF", f"-DCMAKE_PROJECT_ram_INCLUDE={settings}",
              f"-DRAM_DOWNLOAD_DIR={BUILD.resolve().parent / 'downloads'}"]
-    if (version in NEED_BOOST
-            and platform.freedesktop_os_release().get("VERSION_CODENAME") == "bookworm"):
-        flags.append(f"-DCMAKE_PREFIX_PATH={_unpack_boost(work, lock)}")
     _run(["cmake", "--fresh", "-S", source, "-B", work / "build", "-G", "Ninja", *flags], lock)
-    _run(["cmake", "--build", work / "build", "--target", "ram", "--parallel",
+    _run(["cmake", "--build", work / "build", "--target", *PROGRAMS, "--parallel",
           str(os.cpu_count())], lock)
-    return work / "build" / "ram"
+    return [work / "build" / name for name in PROGRAMS]
 
 
-def _pack(version, work, lock):
+def _pack(work, lock):
     """With the release's own units, settings and maintainer scripts."""
-    build = _build(version, work, lock).parent
+    build = _build(work, lock)[0].parent
     _run([work / "source/packaging/deb", "--output", work / "packages", build], lock)
     (deb,) = (work / "packages").glob("ram_*.deb")
     # Until the next release, this tree has the same number, and apt would see no upgrade.
@@ -115,37 +101,46 @@ def _pack(version, work, lock):
     _run(["dpkg-deb", "--raw-extract", deb, tree], lock)
     _run(["sed", "-i", "/^Version:/s/$/~released/", tree / "DEBIAN/control"], lock)
     _run(["dpkg-deb", "-Znone", "--build", tree, work / "ram.deb"], lock)
-    return work / "ram.deb"
+    return [work / "ram.deb"]
 
 
-def _cached(version, name, make):
-    home = CACHE / COMMITS[version]
+def _cached(name, make):
+    """`make` returns files, one of which has that name."""
+    home = CACHE / COMMIT
     product = home / name
     if product.exists():
         return str(product)
     home.mkdir(parents=True, exist_ok=True)
     with open(home / "lock", "wb") as lock:
-        print(f"building ram {version} in {home}", file=sys.stderr, flush=True)
+        print(f"building ram {VERSION} in {home}", file=sys.stderr, flush=True)
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not product.exists():
-            make(version, home / "work", lock).rename(product)
+            for file in make(home / "work", lock):
+                file.rename(home / file.name)
             shutil.rmtree(home / "work")
     return str(product)
 
 
-def binary(version=LAST):
-    """The path of the program. Takes minutes when it is not there yet. Raises Missing or Broken."""
-    return _cached(version, "ram", _build)
+def binary():
+    """The path of `ram`. Takes minutes when it is not there yet. Raises Missing or Broken."""
+    return _cached("ram", _build)
+
+
+def embedded_server():
+    """The same for the release's embedded_server.cc, linked with the release's library."""
+    return _cached("embedded_server", _build)
 
 
 def package():
-    """The same for the Debian package of the newest release."""
-    return _cached(list(COMMITS)[-1], "ram.deb", _pack)
+    """The same for the Debian package."""
+    return _cached("ram.deb", _pack)
 
 
 if __name__ == "__main__":
+    if sys.argv[1:] not in ([], ["--package"]):
+        sys.exit(__doc__)
     try:
-        print(package() if sys.argv[1:] == ["--package"] else binary(*sys.argv[1:]))
+        print(package() if sys.argv[1:] else f"{embedded_server()}\n{binary()}")
     except Missing as why:
         print(f"SKIPPED: the released version cannot be had here: {why}")
     except Broken as why:

@@ -5,6 +5,7 @@ import contextlib
 import itertools
 import json
 import random
+import struct
 
 import nodes
 import resp
@@ -25,6 +26,24 @@ def key_between(first, last, prefix="key"):
 
 def address_of(node):
     return f"127.0.0.1:{node.client_port}"
+
+
+def request_split(leader, name, founders):
+    """Sends the request of `ram shard split`, which would first wait for frozen copies. Requests
+    and reports both begin with a version, the cluster id, and the revision of `self`."""
+    head = leader.ask("RAM.SHARD", "REPORT")[:25]
+    no_change, split = bytes(10), struct.pack(f"<B{len(name) + 1}p", 1, name.encode())
+    return leader.ask("RAM.SHARD", "REQUEST",
+                      head + no_change + split + struct.pack("<HB", SLOTS // 2, founders))
+
+
+def wait_for_copies(node, parent, count):
+    """Waits until so many nodes have copied the shard `parent`, of which `node` is a member."""
+    def are_ready():
+        rows = json.loads(nodes.run("shard", "status", "--json", address_of(node))[1])["shards"]
+        return [copy["waiting_for"] for row in rows if row["name"] == parent
+                for copy in row["copies"]] == [""] * count
+    nodes.wait_until(are_ready, "the copies are ready")
 
 
 class Client:

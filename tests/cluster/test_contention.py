@@ -189,15 +189,6 @@ class LongScripts(unittest.TestCase):
         self.assertEqual(writer.reply(), 1)
         self.assertIn(overdue.reply(), (0, 1))
 
-    def test_below_level_3_it_is_told_why_it_cannot(self):
-        with nodes.Nodes() as started:
-            cluster = started.cluster(1, ("--hold-level", "2"))
-            with writing(cluster, "INCR", "hits"), self.assertRaisesRegex(
-                    resp.NotApplied,
-                    r"^TRYAGAIN .* at most 166 ms \(a third of --failover-after\)"):
-                for _ in range(20):  # it commits if the writer stalls
-                    cluster[0].ask("EVAL", SLOW, 1, "hits", 0.25)
-
 
 if __name__ == "__main__":
     unittest.main()

@@ -242,11 +242,6 @@ class RevisionsFromClock(unittest.TestCase):
         node.wait_logged("fencing tokens fall")
         self.assert_warns_of_254_days(node.log())
 
-    def test_a_held_level_gets_a_warning(self):
-        node, = self.nodes.cluster(1, ("--revisions-from-clock", "--hold-level", "4"))
-        node.wait_logged("--revisions-from-clock has no effect")
-        self.assertEqual(self.take_lock(node), 1)
-
 
 if __name__ == "__main__":
     unittest.main()

@@ -106,17 +106,10 @@ class OneNode(unittest.TestCase):
                                  (lines, no_touch))
         self.assertIsNone(client.call("OBJECT", "FREQ", "absent"))
 
-    def test_below_level_3_only_the_flag_sets_the_policy(self):
-        client = self.start("allkeys-lru", "--hold-level", "2")
-        client.call("CONFIG", "SET", "maxmemory-policy", "allkeys-lru")
-        with self.assertRaisesRegex(resp.CommandError, "needs ram 0.4 on all nodes"):
-            client.call("CONFIG", "SET", "maxmemory-policy", "allkeys-lfu")
-
 
 class ThreeNodes(unittest.TestCase):
     def test_the_policy_and_the_reads_reach_all_nodes(self):
         first, second, third = self.enterContext(nodes.Nodes()).cluster(3, FLAGS)
-        nodes.wait_until(lambda: first.status()["level"] >= 3, "level 3")
         first.ask("CONFIG", "SET", "maxmemory-policy", "allkeys-lfu")
         for node in first, second, third:
             node.ask("SET", "large", "v" * 1_200_000)

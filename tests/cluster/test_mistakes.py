@@ -1,12 +1,10 @@
 """One restart with other options, or one command beside a dead voter, does no harm."""
 
-import os
 import signal
 import unittest
 import unittest.mock
 
 import nodes
-import released
 import resp
 import watchdogs
 from shards import address_of
@@ -57,14 +55,13 @@ class Mistakes(unittest.TestCase):
         self.enterContext(unittest.mock.patch.object(nodes, "DURABLE", self.DURABLE))
         self.nodes = self.enterContext(nodes.Nodes())
 
-    def cluster(self, size, *flags, common=(), program=nodes.BINARY):
+    def cluster(self, size, *flags, common=()):
         """A restart can replace `flags`."""
         peers = nodes.free_ports(size)
         join = [f"127.0.0.1:{port}" for port in peers]
         cluster = [self.nodes.add(f"n{i}", *nodes.free_ports(1), peer, join, common).told(*flags)
                    for i, peer in enumerate(peers, start=1)]
         for node in cluster:
-            node.become(program)
             node.start()
         for node in cluster:
             node.wait_ok()
@@ -82,8 +79,8 @@ class Mistakes(unittest.TestCase):
         wait_limit(cluster, limit)
         self.assertEqual([ask(node, "DBSIZE") for node in cluster], [KEYS] * len(cluster))
 
-    def raised_by_config_set(self, program=nodes.BINARY):
-        cluster = self.cluster(3, "--max-memory", "2MiB", common=LRU, program=program)
+    def raised_by_config_set(self):
+        cluster = self.cluster(3, "--max-memory", "2MiB", common=LRU)
         for node in cluster:
             ask(node, "CONFIG", "SET", "maxmemory", "16mb")
         fill(cluster[0])
@@ -175,17 +172,15 @@ class Leave(Mistakes):
         self.assertEqual(ask(stays, "SET", "key", "value"), b"OK")
 
     def test_it_is_refused_until_the_dead_voter_is_evicted(self):
-        for flags in (), ("--hold-level", "4"):
-            with self.subTest(flags):
-                cluster = self.cluster(3, *flags)
-                leader = nodes.leader_of(cluster)
-                dead, other = (node for node in cluster if node is not leader)
-                watchdogs.kill_without_notice(dead)
-                self.check_refused(other, dead)
-                self.check_refused(leader, dead)
-                nodes.wait_until(lambda: nodes.run("evict", dead.name, address_of(other))[0] == 0,
-                                 "it is evicted")
-                self.check_leaves(other, leader)
+        cluster = self.cluster(3)
+        leader = nodes.leader_of(cluster)
+        dead, other = (node for node in cluster if node is not leader)
+        watchdogs.kill_without_notice(dead)
+        self.check_refused(other, dead)
+        self.check_refused(leader, dead)
+        nodes.wait_until(lambda: nodes.run("evict", dead.name, address_of(other))[0] == 0,
+                         "it is evicted")
+        self.check_leaves(other, leader)
 
     def test_a_standby_takes_the_vote(self):
         cluster = self.cluster(4, "--max-voters", "3")
@@ -206,36 +201,6 @@ class Stop(Mistakes):
         watchdogs.kill_without_notice(standby)
         self.assertEqual(voter.kill(signal.SIGTERM), 0)
         self.assertEqual(ask(leader, "SET", "key", "value"), b"OK")
-
-
-class WithReleaseMemoryOptions(Mistakes):
-    def test_an_upgrade_does_not_undo_config_set(self):
-        cluster = self.raised_by_config_set(
-            released.binary(os.environ.get("RAM_RELEASED", released.LAST)))
-        leader = nodes.leader_of(cluster)
-        for node in sorted(cluster, key=lambda node: node is leader):
-            node.become(nodes.BINARY)
-            restart(node, "--max-memory", "2MiB")
-            self.check_nothing_is_evicted(cluster, 16 * MIB)
-
-
-class WithReleaseLeave(Mistakes):
-    DURABLE = False
-
-    def test_an_old_node_is_not_told_to_leave_nor_believed_to_have_raised_the_level(self):
-        new, old, dead = cluster = self.cluster(3, program=released.binary("0.5.0"))
-        new.become(nodes.BINARY)
-        restart(new).wait_ok()
-        nodes.wait_until(lambda: [m["role"] for m in old.members()] == ["voter"] * 3, "n1 votes")
-        for node in cluster:
-            code, text, error = nodes.run("raise", address_of(node))
-            self.assertEqual((code, text), (1, ""))
-            self.assertIn("n3 runs 0.5", error)
-        dead.kill()
-        nodes.wait_until(lambda: old.is_ok() and old.status().get("unreachable_voters") == 1,
-                         "n3 is missed")
-        self.check_refused(old, dead)
-        self.check_refused(new, dead)
 
 
 if __name__ == "__main__":

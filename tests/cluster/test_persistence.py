@@ -16,7 +16,6 @@ import nodes
 import resp
 import watchdogs
 from rolling import refusal, replace
-from upgrading import LIBRARY
 
 FAR = 4_102_444_800
 
@@ -112,17 +111,12 @@ class SingleNode(WithDisks):
         assert_refused(node.log_path / "data", ": Not a directory")
         assert_refused("~/data", " starts with ~")
 
-    def test_the_log_says_what_is_not_saved_or_loaded(self):
+    def test_the_log_says_that_a_file_of_redis_is_not_loaded(self):
         node, = self.add("n1")
         self.directory(node).mkdir(parents=True)
         (self.directory(node) / "dump.rdb").touch()
-        flags = "--data-dir", self.directory(node)
-        node.told(*flags, "--hold-level", "2").start().wait_ok().kill(signal.SIGTERM)
-        self.assertRegex(node.log(), "(?s)does not load .*dump.rdb.*nothing is saved in")
-        node.told(*flags).start().wait_ok().kill()
-        node.told(*flags, "--hold-level", "2").start()
-        self.assertEqual(node.process.wait(nodes.PATIENCE), 1)
-        self.assertIn("newer version; start without --hold-level", node.log())
+        node.told("--data-dir", self.directory(node)).start().wait_ok()
+        node.wait_logged("does not load .*dump.rdb")
 
     def test_the_watchdog_holds_no_file_of_the_directory(self):
         node, = self.add("n1")
@@ -280,7 +274,7 @@ class Cluster(WithDisks):
     def fill(self, node):
         with node.connect() as client:
             client.call_all([
-                ("FUNCTION", "LOAD", LIBRARY), ("RAM.CREATE", "ordered", "ORDERED"),
+                ("FUNCTION", "LOAD", every_type.LIBRARY), ("RAM.CREATE", "ordered", "ORDERED"),
                 ("ACL", "SETUSER", "shop", "on", ">secret", "~shop:*", "+@all"),
                 *(words for size in every_type.SIZES
                   for words in every_type.writes_of_every_type(size, size)),

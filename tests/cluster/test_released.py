@@ -25,13 +25,14 @@ class Released(unittest.TestCase):
         self.enterContext(mock.patch.multiple(released, SOURCE=self.home / "no repository",
                                               CACHE=self.home))
 
-    def build_with(self, script, version=released.LAST):
-        source = self.home / released.COMMITS[version] / "work" / "source"
+    def build_with(self, script):
+        source = self.home / released.COMMIT / "work" / "source"
         source.mkdir(parents=True, exist_ok=True)
         (source / "script").write_text(script)
         (source / "CMakeLists.txt").write_text(
             "cmake_minimum_required(VERSION 3.25)\nproject(x NONE)\n"
-            "add_custom_target(ram sh ${PROJECT_SOURCE_DIR}/script)\n")
+            "add_custom_target(ram sh ${PROJECT_SOURCE_DIR}/script)\n"
+            "add_custom_target(embedded_server touch embedded_server)\n")
         return source
 
     def test_without_the_commit_it_is_missing(self):
@@ -43,9 +44,8 @@ class Released(unittest.TestCase):
         self.build_with("echo whole >ram")
         self.assertEqual(pathlib.Path(released.binary()).read_text(), "whole\n")
 
-    def test_the_package_is_the_newest_releases_own_and_older_than_this_tree(self):
-        self.enterContext(mock.patch.dict(released.COMMITS, {"9.0.0": "newest"}))
-        source = self.build_with("echo released >ram", "9.0.0")
+    def test_the_package_is_the_releases_own_and_older_than_this_tree(self):
+        source = self.build_with("echo released >ram")
         (source / "packaging").mkdir()
         (source / "packaging/deb").write_text(PACK)
         (source / "packaging/deb").chmod(0o755)
@@ -60,6 +60,7 @@ class Released(unittest.TestCase):
         self.build_with(f"echo whole >ram; echo one >>'{builds}'")
         with concurrent.futures.ThreadPoolExecutor(3) as pool:
             callers = [pool.submit(released.binary) for _ in range(3)]
+        self.assertTrue(pathlib.Path(released.embedded_server()).exists())
         self.assertEqual({pathlib.Path(each.result()).read_text() for each in callers}, {"whole\n"})
         self.assertEqual(builds.read_text(), "one\n")
 

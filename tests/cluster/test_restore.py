@@ -3,13 +3,11 @@
 import itertools
 import pathlib
 import re
-import shutil
 import subprocess
 import time
 import unittest
 
 import nodes
-import released
 import resp
 import shards
 from shards import address_of
@@ -44,21 +42,21 @@ class Case(unittest.TestCase):
         self.nodes = self.enterContext(nodes.Nodes())
         self.file = self.nodes.directory / "backup.ram"
 
-    def ram(self, *words, code=0, program=nodes.BINARY, stdin=b""):
+    def ram(self, *words, code=0, stdin=b""):
         """Nodes stand for their addresses. Returns all output."""
         done = subprocess.run(
-            [program, *(address_of(word) if isinstance(word, nodes.Node) else str(word)
-                        for word in words)],
+            [nodes.BINARY, *(address_of(word) if isinstance(word, nodes.Node) else str(word)
+                             for word in words)],
             input=stdin, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, env=nodes.ENVIRONMENT,
             timeout=3 * nodes.PATIENCE, check=False)
         self.assertEqual(done.returncode, code, done.stdout)
         return done.stdout.decode()
 
-    def one_node(self, *flags, program=nodes.BINARY):
-        return self.nodes.cluster(1, [str(flag) for flag in flags], program=program)[0]
+    def one_node(self, *flags):
+        return self.nodes.cluster(1, [str(flag) for flag in flags])[0]
 
-    def restored(self, *flags, file=None, program=nodes.BINARY):
-        node = self.one_node("--found-from", file or self.file, *flags, program=program)
+    def restored(self, *flags, file=None):
+        node = self.one_node("--found-from", file or self.file, *flags)
         nodes.wait_until(lambda: node.is_ok() and "bootstrapped from" in node.log(), "it is loaded")
         return node
 
@@ -249,61 +247,6 @@ class FullNode(Case):
 
     def test_a_node_that_refuses_writes_and_gets_overwrites(self):
         self.check_dump("refuse", lambda number: number)
-
-
-class WithRelease05(Case):
-    def setUp(self):
-        super().setUp()
-        try:
-            self.old = released.binary("0.5.0")
-        except released.Missing as why:
-            self.skipTest(str(why))
-
-    def test_it_loads_a_new_dump_and_its_own_dump_keeps_tokens_rising(self):
-        new = self.one_node()
-        new.ask("SET", "key", "value")
-        new.ask("CONFIG", "SET", "notify-keyspace-events", "KEA")
-        self.ram("dump", new, "--output", self.file)
-        self.assertIn(b"ram dump at revision", self.file.read_bytes())
-        old = self.restored(program=self.old)
-        self.assertEqual(old.ask("GET", "key"), b"value")
-        self.ram("load", self.file, old, program=self.old)
-
-        self.ram("dump", old, "--output", self.file, program=self.old)
-        self.assertGreater(token_at(self.restored()), token_at(old) + JUMP)
-
-    def test_shards_of_both_releases_are_dumped_restored_and_not_finalized(self):
-        deployment = self.enterContext(shards.Deployment(1, ["--hold-level", "4"], durable=True))
-        (a,), (b,) = deployment.add_shard("a"), deployment.add_shard("b", "a", program=self.old)
-        deployment.must("init", "a", "b", "--nodes", 1)
-        key = deployment.wait_ok().key_in("b")
-        b.ask("SET", key, 1)
-        token = token_at(b, f"{{{key}}}lock")
-        self.ram("shard", "each", a, "--", "RAM.RAISE", code=1)
-        self.assertIn(f"b: {address_of(b)}: OK",
-                      self.ram("shard", "each", a, "--", "CONFIG", "SET", "maxmemory", "99mb"))
-        self.ram("dump", a, "--output", self.file)
-        b.kill()
-        shutil.rmtree(deployment.directory / b.name)
-        nodes.wait_until(b.start().status, "b listens")
-        self.ram("shard", "restore", self.file, a)
-        self.assertEqual(answer_of(b, "GET", key), b"1")
-        self.assertGreater(token_at(b, f"{{{key}}}lock"), token + JUMP)
-
-    def test_an_upgrade_is_not_finalized_while_a_shard_is_old(self):
-        deployment = self.enterContext(shards.Deployment(1, durable=True))
-        (a,) = deployment.add_shard("a", program=self.old)
-        (b,) = deployment.add_shard("b", "a", program=self.old)
-        deployment.must("init", "a", "b", "--nodes", 1)
-        for node, code in ((a, 1), (b, 0)):
-            deployment.wait_ok()
-            node.kill()
-            node.become(nodes.BINARY)
-            node.start()
-            deployment.wait_ok()
-            said = self.ram("shard", "each", a, "--", "RAM.RAISE", code=code)
-            self.assertEqual("ram 0.5 runs in b" in said, code == 1, said)
-        self.assertEqual([node.status()["level"] for node in (a, b)], [5, 5])
 
 
 if __name__ == "__main__":

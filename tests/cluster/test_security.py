@@ -1,6 +1,5 @@
 """Nodes that prove to each other that they belong together, and clients that speak TLS."""
 
-import os
 import random
 import signal
 import socket
@@ -11,7 +10,6 @@ import unittest
 
 import clients
 import nodes
-import released
 
 ONE = "3f9c01b2a7d44e5f8a6b7c8d9e0f1a2b"
 TWO = "77aa01b2a7d44e5f8a6b7c8d9e0f1a2b"
@@ -63,18 +61,17 @@ def wait_for_votes(cluster):
 
 
 class Case(clients.Checks, unittest.TestCase):
-    def migrate(self, program, steps):
+    def migrate(self, steps):
         """`steps`: for each the flags of a node. The cluster begins without any."""
         with nodes.Nodes() as all_nodes:
             authority = Authority(all_nodes.directory)
-            cluster = all_nodes.cluster(3, program=program)
+            cluster = all_nodes.cluster(3)
             load = clients.Load(cluster, seed=random.randrange(1 << 30))
             load.start()
             for flags_of in steps:
                 for node in cluster:
                     load.wait_for_more()
                     self.assertEqual(node.kill(signal.SIGTERM), 0, node.log()[-2000:])
-                    node.become(nodes.BINARY)
                     node.told(*flags_of(node, authority)).start().wait_ok()
                     wait_for_votes(cluster)
             load.wait_for_more()
@@ -147,23 +144,14 @@ class Peers(Case):
     def test_a_running_cluster_is_given_certificates_node_by_node(self):
         def flags_of(node, authority):
             return (*authority.issue(node.name), "--tls-ca", authority.path)
-        self.migrate(nodes.BINARY, [
+        self.migrate([
             flags_of,
             lambda node, authority: (*flags_of(node, authority), "--cluster-tls", "required")])
-
-
-class WithRelease(Case):
-    def first_program(self):
-        """The restart that adds the secret also upgrades from a released version."""
-        try:
-            return released.binary(os.environ.get("RAM_RELEASED", released.LAST))
-        except released.Missing as why:
-            self.skipTest(f"the released version cannot be had here: {why}")
 
     def test_a_running_cluster_is_given_a_secret_node_by_node(self):
         def flags_of(node, authority):
             return ("--cluster-secret-file", secret_file(authority.directory, node.name, ONE))
-        self.migrate(self.first_program(), [
+        self.migrate([
             lambda node, authority: (*flags_of(node, authority), "--cluster-secret-optional"),
             flags_of])
 

@@ -1,4 +1,4 @@
-"""Splits under faults, repairs, and the way from the released version to shards."""
+"""Splits under faults, repairs, and the way from one cluster to shards."""
 
 import concurrent.futures
 import itertools
@@ -7,13 +7,11 @@ import random
 import re
 import shutil
 import signal
-import struct
 import time
 import unittest
 
 import clients
 import nodes
-import released
 import resp
 import shards
 from shard_load import MOVING, Load
@@ -24,15 +22,6 @@ ROUNDS = int(os.environ.get("RAM_SHARD_ROUNDS", 1))
 
 def state_of(node):
     return node.status().get("shard_state")
-
-
-def request_split(leader, name, founders):
-    """Sends the request of `ram shard split`, which would first wait for frozen copies. Requests
-    and reports both begin with a version, the cluster id, and the revision of `self`."""
-    head = leader.ask("RAM.SHARD", "REPORT")[:25]
-    no_change, split = bytes(10), struct.pack(f"<B{len(name) + 1}p", 1, name.encode())
-    return leader.ask("RAM.SHARD", "REQUEST",
-                      head + no_change + split + struct.pack("<HB", shards.SLOTS // 2, founders))
 
 
 def each(members, *actions):
@@ -48,8 +37,7 @@ class Case(clients.Checks, unittest.TestCase):
         return self.deployment.start(*names) if names else self.deployment
 
     def wait_for_copies(self, parent):
-        nodes.wait_until(lambda: [copy["waiting_for"] for copy in self.deployment.status()[parent][
-            "copies"]] == [""] * self.deployment.size, "the copies are ready")
+        shards.wait_for_copies(self.deployment.running()[0], parent, self.deployment.size)
 
     def stop_parent(self):
         """Returns the copies for b, frozen, once a has logged STOP. It tries again if a has
@@ -62,7 +50,7 @@ class Case(clients.Checks, unittest.TestCase):
             self.wait_for_copies("a")
             each(copies, "pause")
             try:
-                return request_split(nodes.leader_of(deployment["a"]), "b", deployment.size)
+                return shards.request_split(nodes.leader_of(deployment["a"]), "b", len(copies))
             except (resp.NotApplied, resp.Unknown, resp.CommandError):
                 return deployment.status()["a"]["state"] == "stopped"
         nodes.wait_until(is_stopped, "a is stopped")
@@ -305,25 +293,17 @@ class Repairs(Case):
 
 
 class Setups(Case):
-    def test_a_released_cluster_becomes_the_first_shard(self):
-        try:
-            old = released.binary("0.3.0")
-        except released.Missing as why:
-            self.skipTest(str(why))
+    def test_a_running_cluster_becomes_the_first_shard(self):
         deployment = self.deploy()
-        cluster = deployment.shards["a"] = deployment.cluster(3, program=old)
+        cluster = deployment.shards["a"] = deployment.cluster(3)
 
         def restart(members, *flags):
             for node in members:
                 self.assertEqual(node.kill(signal.SIGTERM), 0)
-                node.become(nodes.BINARY)
                 node.told(*flags).start()
                 self.wait_healthy(cluster)
         load = Load(self, deployment)
-        self.assertIn("upgrade", self.refusal("init", "a", at=cluster[0]))
         restart(cluster, "--redis-cluster")
-        self.assertIn("ram raise", self.refusal("init", "a", at=cluster[0]))
-        self.assertEqual(nodes.run("raise", address_of(cluster[0]))[0], 0)
         deployment.must("init", "a")
         restart(cluster, "--shard", "a")
         restart(cluster[:1])

@@ -6,7 +6,6 @@ import subprocess
 import unittest
 
 import nodes
-import released
 import resp
 import shards
 from shards import address_of
@@ -327,83 +326,6 @@ class Contacts(Case):
         self.assertIn(f"run ram shard sync a {address_of(a)}", self.ram(*split))
         self.ram("shard", "sync", "a", a)
         self.assertEqual(b.ask("CONFIG", "GET", "maxmemory-policy")[1], b"allkeys-lru")
-
-
-class WithRelease04(Case):
-    """Version 0.4.0 cannot tell a file's passwords from stored ones, and has no settings in its
-    dumps."""
-
-    def setUp(self):
-        try:
-            self.old = released.binary("0.4.0")
-        except released.Missing as why:
-            self.skipTest(f"the released version cannot be had here: {why}")
-
-    def test_it_loads_a_dump_of_shards_whose_definitions_differ(self):
-        a, b = self.deploy("a", "b")
-        for number, node in enumerate((a, b)):
-            node.ask("FUNCTION", "LOAD", LIBRARY % (node.name, "f", number))
-            node.ask("ACL", "SETUSER", f"of-{node.name}")
-        self.ram("dump", a, "-o", self.dump)
-        [plain] = self.enterContext(nodes.Nodes()).cluster(1)
-        old = subprocess.run([self.old, "load", self.dump, address_of(plain)],
-                             capture_output=True, timeout=nodes.PATIENCE, check=False)
-        self.assertEqual(old.returncode, 0, old.stderr)
-
-    def test_sync_stores_no_password_of_a_file(self):
-        self.deploy()
-        files = {name: self.deployment.directory / f"{name}.password" for name in "ab"}
-        files["a"].write_text("common\nonly-a")
-        files["b"].write_text("common")
-        login = ("--password-file", files["a"])
-        [a] = self.deployment.add_shard("a", None, login, self.old, "common")
-        [b] = self.deployment.add_shard("b", "a", ("--password-file", files["b"]),
-                                        password="common")
-        self.ram("shard", "init", "a", "b", a, "--nodes", 1, *login)
-        a.ask("ACL", "SETUSER", "app")
-        before = definitions_at(b)
-        sync = ("shard", "sync", "a", a, *login)
-        self.assertIn("Make the password files equal", self.ram(*sync, code=1))
-        self.assertEqual(definitions_at(b), before)
-        files["b"].write_text(files["a"].read_text())
-        wanted = hashlib.sha256(b"only-a").hexdigest().encode()
-        nodes.wait_until(lambda: wanted in b.ask("ACL", "LIST")[0], "b has reread its file")
-        self.assertIn("b: set user app", self.ram(*sync))
-        self.assertNotIn(b"#", b.ask("RAM.SHARD", "DEFAULTRULES"))
-
-    def test_its_shards_are_synced_and_repaired(self):
-        self.deploy()
-        file = self.deployment.directory / "password"
-        file.write_text("of-file")
-        login = ("--password-file", file)
-        a, b = (self.deployment.add_shard(name, parent, login, self.old, "of-file")[0]
-                for name, parent in (("a", None), ("b", "a")))
-        self.ram("shard", "init", "a", "b", a, "--nodes", 1, *login)
-        self.ram("shard", "each", *login, a, "--", "ACL", "SETUSER", "app")
-        a.ask("ACL", "SETUSER", "default", ">stored", "-keys")
-        a.ask("FUNCTION", "LOAD", LIBRARY % ("one", "f", 1))
-        self.assertRegex(self.ram("shard", "status", b, *login), r"(?s)0\.4\.0.*default \(changed")
-        sync = ("shard", "sync", "a", b, *login)
-        self.assertIn("each -x ADDRESS -- ACL SETUSER default", self.ram(*sync, code=1))
-        self.ram("shard", "each", "-x", *login, a, "--", "ACL", "SETUSER", "default",
-                 text=">stored")
-        self.ram(*sync)
-        self.assertEqual(definitions_at(b), definitions_at(a))
-        self.assertIn("settings of shard b", self.ram("dump", a, "-o", self.dump, *login))
-        self.lose(b)
-        # The restore copies the definitions, and fails at the keys.
-        refused = self.ram("shard", "restore", self.dump, a, *login, code=1)
-        self.assertRegex(refused, "(?s)editing a file does not revoke.*upgrade")
-        self.ram("shard", "repair", "--accept-loss", b, *login)
-        self.assertEqual(definitions_at(b), definitions_at(a))
-        file.write_text("rotated")  # no copy has stored the old password
-
-        def is_revoked():
-            try:
-                return not b.ask("PING")
-            except resp.CommandError as error:
-                return str(error).startswith("WRONGPASS")
-        nodes.wait_until(is_revoked, "b has reread the file")
 
 
 if __name__ == "__main__":

@@ -189,20 +189,6 @@ class WithoutBlocking(SharedCluster):
         self.assertGreater(self.call("TTL", "s"), 0)
 
 
-class AtLevelTwo(unittest.TestCase):
-    def test_commands_have_the_effects_that_they_have_in_version_0_3(self):
-        (node,) = self.enterContext(Nodes()).cluster(1, ("--hold-level", "2"))
-        for line in ("XGROUP CREATE s g 0 MKSTREAM ENTRIESREAD 0",
-                     "XREADGROUP GROUP g a STREAMS s >",
-                     "XAUTOCLAIM s g b 0 0", "XADD s 1 f v", "XADD s MAXLEN 1 2 f v",
-                     "XREADGROUP GROUP g c NOACK STREAMS s >", "XDEL s 2", "XSETID s 1"):
-            node.ask(*line.split())
-        (consumer,) = map(resp.as_map, node.ask("XINFO", "CONSUMERS", "s", "g"))
-        self.assertEqual(consumer["inactive"], consumer["idle"])
-        node.ask("RESTORE", "copy", 0, node.ask("DUMP", "s"))
-        self.assertEqual(resp.as_map(node.ask("XINFO", "GROUPS", "copy")[0])["entries-read"], 1)
-
-
 class Blocking(SharedCluster):
     def block(self, *words, before=()):
         """A client of `node` that has sent `words` and found nothing."""

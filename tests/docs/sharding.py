@@ -21,7 +21,6 @@ from deployment import UNANSWERED, Server, on_loopback
 from scenes import step
 
 # The slots of the two shards of the scene `running`, by the first letter of their nodes.
-RELEASE_BELOW_LEVEL = "0.5.0"  # the last one whose upgrade raises the format level
 HALVES = {"n": range(shards.SLOTS // 2), "b": range(shards.SLOTS // 2, shards.SLOTS)}
 SHARED_SETTINGS = """\
 cluster-secret-file = "/etc/ram/secret"
@@ -199,16 +198,16 @@ class Scene(scenes.Scene):
 
     @step
     def released_shards(self):
-        """The scene `running` with RELEASE_BELOW_LEVEL. The new version is then installed."""
+        """The scene `running` with the last release. The new version is then installed."""
         new = (self.programs / "ram").readlink()
-        self._install(released.binary(RELEASE_BELOW_LEVEL))
+        self._install(released.binary())
         self.running()
         self._install(new)
 
     @step
     def upgrade(self):
         for name in ("b1", "n1", "b2", "b3", "n2", "n3"):
-            nodes.wait_until(lambda: RELEASE_BELOW_LEVEL in self.terminal.run(
+            nodes.wait_until(lambda: released.VERSION in self.terminal.run(
                 f"ram shard status {self._host(name)}:6379 || true"), "status shows an old node")
             self.restart(name)
             self.terminal.run(f"ram status {self._host(name)}:6379 --wait --allow-full")

@@ -20,7 +20,6 @@ import newer_servers  # noqa: E402
 import released  # noqa: E402
 import sandbox  # noqa: E402
 import session as runner  # noqa: E402
-import sharding  # noqa: E402
 
 SOURCES = ("redis7", "redis8", "valkey9")
 
@@ -59,7 +58,7 @@ def programs_for(session, source):
         print("SKIPPED IN PART: Celery needs the package celery")
         return None
     if any(step[0] == "released-shards" for step in session.steps()):
-        released.binary(sharding.RELEASE_BELOW_LEVEL)  # the sandbox could not write to the cache
+        released.binary()  # the sandbox could not write to the cache
     programs = {}
     if source == "redis7":  # Debian's redis-tools has the server, under this name
         programs["redis-server"] = shutil.which("redis-check-rdb")

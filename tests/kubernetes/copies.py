@@ -1,5 +1,4 @@
-"""A namespace that is restored under another name, and releases from the chart of 0.8.0, whose
-pods have the namespace in their addresses."""
+"""A namespace that is restored under another name."""
 
 import json
 import signal
@@ -9,34 +8,7 @@ from admin import block, upgrade
 from control_plane import sh, wait_until
 from procedures import assert_voters, scenario
 
-OLD_RELEASE = "0.8.0"
-OLD_IMAGE = f"ram:{OLD_RELEASE}"
-OLD_CHART = "../old-chart"
 PODS = "ram-0", "ram-1", "ram-2"
-# Stands for a program that embeds a node. It has no volume, and its pod has no name in DNS.
-MEMBER = """
-apiVersion: apps/v1
-kind: Deployment
-metadata: {name: member}
-spec:
-  selector: {matchLabels: {app: member}}
-  template:
-    metadata: {labels: {app: member}}
-    spec:
-      securityContext: {fsGroup: 999}
-      containers:
-        - name: member
-          image: IMAGE
-          command: [ram, serve, --name, "$(POD)", --listen, "[::]:6379", --http-listen, "[::]:8080",
-                    --cluster-listen, "$(IP):7379", --join, "ram-0.ram.ORIGIN.svc:7379",
-                    --cluster-secret-file, /run/ram/secret, --password-file, /run/ram/password]
-          env:
-            - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
-            - {name: IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
-          readinessProbe: {httpGet: {path: /ready, port: 8080}, periodSeconds: 2}
-          volumeMounts: [{name: keys, mountPath: /run/ram}]
-      volumes: [{name: keys, secret: {secretName: ram, defaultMode: 288}}]
-"""
 
 
 class Backup:
@@ -225,58 +197,3 @@ def copy_under_helm(admin):
     copy.start_writer(first_key=10**9)
     assert copy.site.get("secrets", "ram")["data"] == secret
     assert copy.writer.count_missing(backup.writes) == 0
-
-
-@scenario(machines=3)
-def copy_of_old_chart(admin):
-    admin.type(f"helm install ram {OLD_CHART}")
-    admin.start_writer()
-    backup, copy = Backup(admin), admin.neighbor("drill")
-    with admin.step("restore pods that have the original's addresses"):
-        backup.restore(copy)
-        wait_for_copies(copy)
-    crash_and_cut_power(admin, "beside the copy")
-    restart_copies(admin, copy)
-    copy.type("kubectl delete statefulset ram --cascade=foreground")
-
-    copy = admin.neighbor("volumes")
-    with admin.step("restore only the volumes and the Secret, and install today's chart"):
-        backup.restore_volumes(copy)
-        backup.create(copy, "Secret", named="ram")
-        copy.type(f"helm install ram deploy/chart --set image={OLD_IMAGE}")
-        wait_for_copies(copy)
-    drill(admin, copy, backup)
-    crash_and_cut_power(admin, "beside the drill")
-
-
-@scenario(kinds=("durable", "memory"))
-def old_chart(admin, is_durable):
-    site = admin.site
-    durable = str(is_durable).lower()
-    admin.type(f"helm install ram {OLD_CHART} --set image={OLD_IMAGE},durable={durable}")
-    admin.start_writer()
-    app = admin.neighbor("app")
-    Backup(admin).create(app, "Secret", named="ram")
-    (app.site.folder / "member.yaml").write_text(
-        MEMBER.replace("IMAGE", OLD_IMAGE).replace("ORIGIN", site.name), "utf-8")
-    app.type("kubectl apply -f member.yaml && kubectl expose deployment member --port 6379")
-    app.start_writer("member", first_key=10**9)
-
-    def addresses():
-        return {each["name"]: (each["address"], each["client"]) for each
-                in admin.report(site.pod("ram-0"))["members"] if each["name"] in PODS}
-    before, runs = addresses(), admin.runs()
-    with admin.step("upgrade the chart"), app.step("the same, at a member in another namespace"):
-        # The first flag also keeps the old chart's defaults.
-        flag = "--reuse-values" if is_durable else "--reset-then-reuse-values"
-        admin.type(f"helm upgrade ram deploy/chart {flag}")
-        admin.settle()
-    assert addresses() == before and len(before) == 3
-    assert not any(admin.runs()[name] is runs[name] for name in PODS)
-    with admin.step("upgrade the image"), app.step("the same, and restart the member"):
-        admin.type(upgrade("image=ram:local"))
-        admin.settle()
-        app.type("kubectl rollout restart deployment/member")
-        app.type("kubectl rollout status deployment/member")
-    assert app.writer.count_missing(admin.writer.written.copy()) == 0
-    assert admin.writer.count_missing(app.writer.written.copy()) == 0

@@ -3,7 +3,6 @@
 import base64
 import contextlib
 import http.client
-import re
 import signal
 import ssl
 import time
@@ -15,7 +14,6 @@ from control_plane import wait_until
 from writer import Client, Refused
 
 SCENARIOS = {}
-RELEASED = "ram:released"
 
 
 def scenario(machines=4, dns_seconds=5, kinds=("",)):
@@ -40,10 +38,6 @@ def install(admin, is_durable):
 
 def create_secret(admin):
     admin.type(block("deploy/kubernetes-durable.yaml").split("sed ")[0])
-
-
-def apply_with_released_image(admin, manifest):
-    admin.type(f"sed s/ram:local/{RELEASED}/ {manifest} | kubectl apply -f -")
 
 
 def connect(admin, name):
@@ -255,31 +249,6 @@ def shards(admin):
     assert admin.status("ram-b-0")["shard"] == "b"
     wait_until(lambda: all(status and "shard-silent" not in str(status)
                            for status in map(admin.status, names)), "shard b hears shard a again")
-
-
-@scenario()
-def released_durable(admin):
-    create_secret(admin)
-    apply_with_released_image(admin, "../released/kubernetes-durable.yaml")
-    admin.start_writer()
-    with admin.step("apply the new manifest, with the released image"):
-        apply_with_released_image(admin, "deploy/kubernetes-durable.yaml")
-    with admin.step("change to the new image"):
-        admin.type("sed " + block("deploy/kubernetes-durable.yaml").split("sed ")[1])
-
-
-@scenario()
-def released_shards(admin):
-    create_secret(admin)
-    apply_with_released_image(admin, "../released/kubernetes.yaml")
-    admin.start_writer()
-    split = block("s/SHARD/b/g")
-    with admin.step("split, with the released manifests"):
-        # The released `ram shard split` does not wait for the new pods' names to resolve.
-        released = re.sub(r"(.* shard split .*)", r"until \1; do sleep 1; done", split)
-        admin.type(f"image={RELEASED}\n" + released.replace("deploy/", "../released/"))
-    with admin.step("apply the new manifests and image"):
-        admin.type("kubectl apply -f deploy/kubernetes.yaml\n" + split.splitlines()[2])
 
 
 @scenario()

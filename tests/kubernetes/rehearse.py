@@ -10,7 +10,7 @@ import subprocess
 import sys
 import traceback
 
-import copies
+import copies  # noqa: F401
 import fleet
 import platforms  # noqa: F401
 import procedures
@@ -19,12 +19,6 @@ from admin import ROOT, Admin
 from control_plane import ControlPlane, sh
 from machines import Site
 
-sys.path.append(str(ROOT / "tests/cluster"))
-
-import released  # noqa: E402
-
-# The last release whose manifests were written by hand.
-RELEASE = "0.7.0"
 SEEDS = range(1, 9)
 # The VM takes 8 s to boot, like a large application.
 ENTRYPOINT = """#!/bin/sh
@@ -41,18 +35,6 @@ def make_images(folder, options, names):
         return folder / "images" / name
     images = {"ram:local": image("new")}
     shutil.copy(options.build / "ram", images["ram:local"] / "bin")
-    if any(name.startswith("released") for name in names):
-        images[procedures.RELEASED] = image("released")
-        shutil.copy(released.binary(RELEASE), images[procedures.RELEASED] / "bin")
-        (folder / "released").mkdir()
-        sh(f"git -C '{ROOT}' archive {released.COMMITS[RELEASE]}:deploy"
-           f" | tar -x -C '{folder}/released'")
-    if any("old-chart" in name for name in names):
-        images[copies.OLD_IMAGE] = image("old")
-        shutil.copy(released.binary(copies.OLD_RELEASE), images[copies.OLD_IMAGE] / "bin")
-        (folder / "old-chart").mkdir()
-        sh(f"git -C '{ROOT}' archive {released.COMMITS[copies.OLD_RELEASE]}:deploy/chart"
-           f" | tar -x -C '{folder}/old-chart'")
     if "embedded" in names:
         app = images["my_app"] = image("app")
         shutil.copytree(options.application, app / "ram")

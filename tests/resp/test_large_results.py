@@ -8,9 +8,7 @@ import threading
 import unittest
 
 from support import encode, nodes, scratch
-import released
 import resp
-import rolling
 
 # Just above what fits into one transaction.
 MEMBERS = int(os.environ.get("RAM_MEMBERS", 180_000))
@@ -270,29 +268,6 @@ class Faults(LargeResults):
         self.all[0].kill()
         self.wait_for_memory(survivor, lambda mib: mib < before["memory_bytes"] / MIB + 1)
         self.assertEqual(survivor.ask("KEYS", "*"), [b"l"])
-
-
-class MixedCluster(LargeResults):
-    def test_nodes_of_version_0_3_apply_a_result(self):
-        try:
-            old = released.binary("0.3.0")
-        except released.Missing as why:
-            self.skipTest(str(why))
-        self.all = self.enterContext(nodes.Nodes()).cluster(3, program=old)
-        rolling.replace(self.all[0], self.all)
-        self.client = self.connect(self.all[0])
-        self.fill_list()
-        self.client.call("CONFIG", "SET", "notify-keyspace-events", "EA")
-        listener = self.connect(self.all[1])
-        listener.call("PSUBSCRIBE", "*")
-        self.assertEqual(self.client.call("COPY", "l", "c"), 1)
-        self.client.call("DEL", "l")
-        self.assertEqual([listener.reply()[2:] for _ in range(2)],
-                         [[b"__keyevent@0__:copy_to", b"c"], [b"__keyevent@0__:del", b"l"]])
-        rolling.replace(self.all[0], self.all, old)
-        for node in self.all:
-            self.assertEqual(self.connect(node).call_all([("LLEN", "c"), ("TTL", "c")]), [34, -1])
-        self.assertEqual(len({each["digest"] for each in nodes.wait_equal_digests(self.all)}), 1)
 
 
 if __name__ == "__main__":
