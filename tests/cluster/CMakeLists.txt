@@ -108,9 +108,11 @@ ram_cluster_test(full_disks NEEDS stepped_clock
 ram_cluster_test(idle_disk CASES Stamps)
 ram_cluster_test(idle_followers)
 ram_cluster_test(idle_polls)
-ram_cluster_test(golden_directories)
-ram_cluster_test(golden_0_5)
-ram_cluster_test(golden_0_6)
+ram_cluster_test(stored_dumps)
+ram_cluster_test(stored_directories CASES Level3 SingleNodes)
+ram_cluster_test(stored_levels FILE stored_directories CASES Level4 Level5 NoSnapshot FromLevel0
+                 LABELS more)
+ram_cluster_test(stored_splits FILE stored_directories CASES SplitStopped SplitForked LABELS more)
 ram_cluster_test(host_limits)
 ram_cluster_test(light_rest CASES Short)
 ram_cluster_test(light_peak CASES Large.test_unread_replies Cache.test_changing_sizes

@@ -3,12 +3,11 @@
 import re
 import shutil
 import subprocess
-import tarfile
 import unittest
 
 import mounts
 import nodes
-import test_golden_directories as golden
+import stored
 from test_shard_backups import FAR, LIBRARY, content
 
 
@@ -62,7 +61,7 @@ class Intact(DirectoryTest):
             client.call("FUNCTION", "LOAD", LIBRARY)
             client.call("RAM.CREATE", "sorted", "ORDERED")
             for stage in ("snapshot", "log"):
-                for write, _, _ in golden.keys("a", stage):
+                for write, _, _ in stored.keys("a", stage):
                     client.call(*write)
                 client.call("RAM.IN", "sorted", "SET", stage, "x" * 600_000, "PXAT", FAR)
                 client.call("EVAL", "redis.call('incr', KEYS[1])", 1, "counter")
@@ -117,14 +116,13 @@ class Intact(DirectoryTest):
         self.assertEqual([path.name for path in self.nodes.directory.rglob("*")], ["data"])
 
     def test_the_shards_of_version_0_4_give_a_dump_each(self):
-        with tarfile.open(golden.ARCHIVE) as archive:
-            archive.extractall(self.nodes.directory)
+        stored.unpack("directories-0.4.0.tar.gz", self.nodes.directory)
         node = self.start("restored")
         for count, name in enumerate("ab", 1):
             self.directory = self.nodes.directory / name
             self.assertIn(f"this dump has only shard {name}, slots", self.dump())
             self.ram("load", self.file, f"127.0.0.1:{node.client_port}")
-            for _, read, reply in (*golden.keys(name, "snapshot"), *golden.keys(name, "log")):
+            for _, read, reply in (*stored.keys(name, "snapshot"), *stored.keys(name, "log")):
                 self.assertEqual(node.ask(*read), reply, read)
             self.assertEqual(node.ask("DBSIZE"), 12 * count)
 
@@ -195,8 +193,7 @@ class Damaged(DirectoryTest):
         self.assertEqual(self.file.read_bytes(), expected)
 
     def test_files_of_another_member_are_named_and_can_be_read_alone(self):
-        with tarfile.open(golden.ARCHIVE) as archive:
-            archive.extractall(self.nodes.directory)
+        stored.unpack("directories-0.4.0.tar.gz", self.nodes.directory)
         node = self.durable()
         node.ask("SET", "key", "value")
         node.kill()
