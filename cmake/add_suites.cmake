@@ -1,5 +1,5 @@
 # Included by ctest: adds a test for each suite of a GoogleTest program. ram_test() sets `name`,
-# `program`, `emulator`, `timeout`, `labels` and `environment`.
+# `program`, `emulator`, `timeout`, `labels`, `more_suites` and `environment`.
 
 execute_process(COMMAND ${emulator} "${program}" --gtest_list_tests
                 OUTPUT_VARIABLE listing RESULT_VARIABLE result ERROR_QUIET)
@@ -14,8 +14,13 @@ endif()
 
 foreach(suite IN LISTS suites)
   string(REGEX REPLACE "[\n.]" "" suite "${suite}")
+  set(own_labels ${labels})
+  list(FIND more_suites ${suite} place)
+  if(place GREATER -1)
+    list(APPEND own_labels more)
+  endif()
   add_test(${name}.${suite} ${emulator} "${program}" --gtest_brief=1 "--gtest_filter=${suite}.*")
   set_tests_properties(${name}.${suite} PROPERTIES
-                       LABELS "${labels}" TIMEOUT ${timeout} ENVIRONMENT "${environment}"
+                       LABELS "${own_labels}" TIMEOUT ${timeout} ENVIRONMENT "${environment}"
                        REQUIRED_FILES "${program}" WORKING_DIRECTORY "${CMAKE_CURRENT_LIST_DIR}/..")
 endforeach()

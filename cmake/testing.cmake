@@ -103,16 +103,17 @@ endfunction()
 # ---- ram_test ----
 #
 #   ram_test(NAME store SOURCES hash_index_test.cc table_test.cc [DEPENDS store] [THIRD_PARTY x]
-#            [OPTIMISED readers_test.cc] [TIMEOUT seconds] [SLOW_IF_SANITIZED] [MORE])
+#            [OPTIMISED readers_test.cc] [TIMEOUT seconds] [SLOW_IF_SANITIZED] [MORE]
+#            [MORE_SUITES Suite...])
 #
 # The GoogleTest program of a folder, <NAME>_test. Each suite is a ctest entry, <NAME>.<Suite>, with
 # the label `quick`. It runs in the root of the tree (RAM_SOURCE_DIR), where it finds golden files.
 # OPTIMISED names more sources, compiled like the product: those whose threads race through inline
 # code, or that would run for long. With SLOW_IF_SANITIZED, a sanitized build leaves the program out
-# of the target unit_tests. MORE leaves it to `./test checks`.
+# of the target unit_tests. MORE leaves it to `./test checks`, and MORE_SUITES only those suites.
 function(ram_test)
   cmake_parse_arguments(PARSE_ARGV 0 arg "SLOW_IF_SANITIZED;MORE" "NAME;TIMEOUT"
-                        "SOURCES;OPTIMISED;DEPENDS;THIRD_PARTY")
+                        "SOURCES;OPTIMISED;DEPENDS;THIRD_PARTY;MORE_SUITES")
   ram_no_leftovers(ram_test "${arg_UNPARSED_ARGUMENTS}")
   if(RAM_SANITIZE MATCHES "thread")
     ram_keep_tests_with_threads(arg_SOURCES "${arg_DEPENDS}")
@@ -164,6 +165,7 @@ set(program [[$<TARGET_FILE:${target}>]])
 set(emulator [[${CMAKE_CROSSCOMPILING_EMULATOR}]])
 set(timeout ${timeout})
 set(labels ${labels})
+set(more_suites ${arg_MORE_SUITES})
 set(environment [[${ram_sanitizer_environment}]])
 include([[${PROJECT_SOURCE_DIR}/cmake/add_suites.cmake]])
 ")

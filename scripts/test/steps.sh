@@ -79,9 +79,13 @@ run_seed_modes() {
   done
 }
 
+run_kept_seeds() {
+  run_seeds build/release --replay-file sim/seeds.txt
+}
+
 step_seeds() {
   if build_preset release ram-sim; then
-    run_seeds build/release --replay-file sim/seeds.txt
+    $is_core || run_kept_seeds
     if [[ $mode == quick ]]; then run_seed_modes 0 7; else run_seed_modes 0 20; fi
   fi
   end
@@ -100,6 +104,7 @@ step_more() {
   run_command python3 -B tests/cluster/released.py
   if build_preset release all ram_nif; then
     run_process_tests -L more -LE 'long|cost'
+    run_kept_seeds
     run_seed_modes 20 50
   fi
   end

@@ -8,4 +8,5 @@ ram_test(NAME consensus
   SOURCES entry_log_test.cc message_codec_test.cc replica_hostile_test.cc replica_sim_test.cc
           replica_test.cc safeguards_test.cc sync_queue_test.cc
           candidate_wait_test.cc testing/replica_sim.cc testing/test_cluster.cc
-  DEPENDS consensus TIMEOUT 240)
+  DEPENDS consensus TIMEOUT 240
+  MORE_SUITES ReplicaSim)

@@ -9,4 +9,5 @@ endif()
 ram_test(NAME disk
   SOURCES damage_test.cc directory_test.cc real_files_test.cc upkeep_test.cc
   OPTIMISED crash_test.cc testing/simulated_file_system.cc
-  DEPENDS disk)
+  DEPENDS disk
+  MORE_SUITES Crashes)

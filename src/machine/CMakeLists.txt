@@ -16,4 +16,5 @@ ram_test(NAME machine
           ordered_tables_test.cc read_ahead_test.cc level_two_test.cc short_paths_test.cc
           work_limits_test.cc shard_table_test.cc series_test.cc guarded_pops_test.cc
           no_op_check_test.cc
-  DEPENDS machine)
+  DEPENDS machine
+  MORE_SUITES MachineModel MachineShortPaths)

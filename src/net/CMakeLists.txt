@@ -9,4 +9,5 @@ ram_test(NAME net
   SOURCES address_test.cc buffers_test.cc dialler_test.cc frame_test.cc inbound_test.cc link_test.cc
           listener_test.cc loop_test.cc peer_security_test.cc stranger_log_test.cc stream_test.cc
           loop_visit_test.cc tampering_test.cc text_test.cc timer_test.cc
-  DEPENDS net TIMEOUT 300)
+  DEPENDS net TIMEOUT 300
+  MORE_SUITES Seeds/Tampering StreamTest)

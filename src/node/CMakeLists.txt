@@ -49,6 +49,16 @@ ram_layer(NAME node
           membership/admission_joining.cc membership/admission_leaving.cc
           membership/admission_votes.cc report/fleet_notes.cc
   DEPENDS changes channels owners consensus disk lease machine store base)
+# Quick tests of single classes. The next program has the simulated clusters and the slower tests.
+ram_test(NAME node_parts
+  SOURCES ephemeral/ephemeral_keys_test.cc expiry/cluster_clock_test.cc
+          membership/admin_requests_test.cc membership/bootstrap_check_test.cc
+          membership/recovery_test.cc peer/peer_message_test.cc persistence/stored_values_test.cc
+          progress/member_progress_test.cc reads/fences_test.cc report/event_watch_test.cc
+          report/memory_pressure_test.cc report/server_notes_test.cc report/state_times_test.cc
+          snapshots/remains_test.cc snapshots/state_transfer_test.cc writes/own_records_test.cc
+          writes/replication_waits_test.cc
+  DEPENDS node)
 ram_test(NAME node
   SOURCES core_channels_test.cc core_ephemeral_test.cc core_expiry_test.cc core_health_test.cc
           core_hostile_test.cc core_joiners_test.cc core_leases_test.cc core_levels_test.cc
@@ -56,23 +66,11 @@ ram_test(NAME node
           core_records_test.cc core_recovery_test.cc core_survivors_test.cc core_upkeep_test.cc
           core_relay_test.cc core_reservations_test.cc core_watches_test.cc node_core_test.cc
           core_contact_test.cc core_identity_test.cc core_split_test.cc outbox_test.cc
-          core_room_test.cc
-          blocking/waiters_test.cc
-          ephemeral/ephemeral_keys_test.cc
-          expiry/cluster_clock_test.cc
-          listeners/string_history_test.cc
-          membership/admin_requests_test.cc membership/admission_test.cc membership/recovery_test.cc
-          membership/bootstrap_check_test.cc
-          memory/compactor_test.cc memory/memory_gate_test.cc
-          peer/peer_message_test.cc
-          persistence/stored_values_test.cc shards/repair_plan_test.cc
-          progress/member_progress_test.cc progress/receiver_wait_test.cc
-          reads/fences_test.cc reads/pending_range_test.cc reads/read_gate_test.cc
-          report/event_watch_test.cc report/memory_pressure_test.cc report/state_times_test.cc
-          report/server_notes_test.cc
-          snapshots/log_claims_test.cc snapshots/remains_test.cc snapshots/state_transfer_test.cc
-          writes/own_records_test.cc writes/replication_waits_test.cc writes/work_estimate_test.cc
+          core_room_test.cc blocking/waiters_test.cc listeners/string_history_test.cc
+          membership/admission_test.cc memory/compactor_test.cc memory/memory_gate_test.cc
+          shards/repair_plan_test.cc progress/receiver_wait_test.cc reads/pending_range_test.cc
+          reads/read_gate_test.cc snapshots/log_claims_test.cc writes/work_estimate_test.cc
           persistence/rescue_test.cc
   OPTIMISED core_states_test.cc membership/founding_test.cc
             ../disk/testing/simulated_file_system.cc
-  DEPENDS node TIMEOUT 180)
+  DEPENDS node TIMEOUT 180 MORE)

@@ -28,7 +28,8 @@ set_target_properties(ram_resp_fake PROPERTIES EXCLUDE_FROM_ALL ON)
 
 ram_test(NAME resp
   SOURCES ${ram_folder_tests} server_test.cc testing/fake_cluster_test.cc
-  DEPENDS resp resp_fake)
+  DEPENDS resp resp_fake
+  MORE_SUITES CrowdOfSubscribers Seeds/SeededCrowd ServerTest TrackingModelTest)
 if(RAM_TESTS AND RAM_JEMALLOC AND NOT RAM_SANITIZE AND NOT RAM_FUZZ)
   ram_test(NAME measured_work SOURCES session/measured_work_test.cc DEPENDS resp resp_fake)
   ram_use_jemalloc(measured_work_test)

@@ -6,4 +6,4 @@ ram_layer(NAME runtime
 ram_test(NAME runtime
   SOURCES directory_test.cc mailbox_test.cc node_options_test.cc peer_links_test.cc runtime_test.cc
           runtime_visit_test.cc peer_routes_test.cc
-  DEPENDS runtime)
+  DEPENDS runtime MORE_SUITES PeerLinks)

@@ -15,4 +15,5 @@ ram_test(NAME store
           store_tables_test.cc store_test.cc time_estimate_test.cc ${steps}
   OPTIMISED epoch_test.cc store_readers_test.cc trees_test.cc key_usage_test.cc compaction_test.cc
             compaction_ceiling_test.cc
-  DEPENDS store)
+  DEPENDS store
+  MORE_SUITES StoreModel)

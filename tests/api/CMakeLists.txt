@@ -9,11 +9,12 @@ ram_test(NAME public_api
           lifetime_test.cc lists_test.cc ordered_tables_test.cc persistence_test.cc process_test.cc
           table_test.cc transact_test.cc watches_test.cc hashes_test.cc test_cluster.cc ${files}
           fallible_test.cc
-  DEPENDS api TIMEOUT 120)
+  DEPENDS api TIMEOUT 120
+  MORE_SUITES Cluster ContendedTransact LockFailures LocksRetaken WatchesOfNodes)
 
 ram_test(NAME optional_headers
   SOURCES await_test.cc local_cluster_test.cc typed_table_test.cc
-  DEPENDS api TIMEOUT 120)
+  DEPENDS api TIMEOUT 120 MORE)
 
 ram_test(NAME ways_out SOURCES ways_out_test.cc test_cluster.cc DEPENDS api TIMEOUT 120)
 

@@ -93,6 +93,7 @@ ram_cluster_test(flushes)
 add_executable(every_read every_read.cc)
 target_link_libraries(every_read PRIVATE ram_flags ram::ram)
 ram_precompile(every_read ram_precompiled)
+set_target_properties(every_read PROPERTIES RAM_MORE ON)
 ram_cluster_test(every_read CASES Redis Cpp NEEDS every_read
   ENVIRONMENT RAM_EVERY_READ=$<TARGET_FILE:every_read>)
 # A VM cannot load a sanitized library.
@@ -164,12 +165,14 @@ foreach(case IN ITEMS RunningMembers Newcomers Frozen Partitioned)
   ram_cluster_test(upgrade_${case} FILE upgrade_old_members CASES ${case} LABELS more upgrade
                    TIMEOUT 1800)
 endforeach()
-# These take half a minute or more. `systemd` needs that package.
+# These take about ten seconds or more. `systemd` needs that package.
 foreach(part IN ITEMS
-    bad_disks blocking controlled disk_recovery disk_upkeep dump durable_votes full_disks hand_off
-    identity leaving light_catch_up light_info light_peak light_rest load memory mistakes misuse
-    names operating restore security shard_backups shard_contact shard_moves shard_tools_Restores
-    splits systemd)
+    bad_disks bench blocking configuring contention controlled disk_recovery disk_upkeep dump
+    durable_votes every_read flushes full_disks hand_off host_limits identity large_strings leaving
+    light_catch_up light_info light_peak light_rest load measures memory mistakes misuse names
+    operating owned persistence recovery restore security shard_backups shard_contact shard_moves
+    shard_tools_Contacts shard_tools_Definitions shard_tools_Restores shards shell signals splits
+    streams systemd tls votes watchdog)
   set_property(TEST cluster_${part} APPEND PROPERTY LABELS more)
 endforeach()
 

@@ -39,14 +39,14 @@ function(ram_snippets path header)
 endfunction()
 
 ram_snippets(docs/embedding/cpp-recipes.md cpp_recipes_snippets.h)
-ram_test(NAME cpp_recipes SOURCES cpp_recipes_test.cc ../api/test_cluster.cc DEPENDS api)
+ram_test(NAME cpp_recipes SOURCES cpp_recipes_test.cc ../api/test_cluster.cc DEPENDS api MORE)
 if(TARGET cpp_recipes_test)
   target_include_directories(cpp_recipes_test SYSTEM PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
 endif()
 
 ram_snippets(docs/embedding/cpp.md cpp_guide_snippets.h)
 if(TARGET ram_server)
-  ram_test(NAME cpp_guide SOURCES cpp_guide_test.cc ../api/test_cluster.cc DEPENDS server)
+  ram_test(NAME cpp_guide SOURCES cpp_guide_test.cc ../api/test_cluster.cc DEPENDS server MORE)
 endif()
 if(TARGET cpp_guide_test)
   target_include_directories(cpp_guide_test SYSTEM PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
@@ -104,8 +104,8 @@ if(TARGET ram)
     ram_script_test(NAME docs_migration_${source}
       COMMAND ${test_manual} --jobs 2 --source ${source} LABELS process TIMEOUT 600)
   endforeach()
-  set_property(TEST docs_client_examples docs_manual_durable docs_manual_sharded
-                    docs_migration_redis7 APPEND PROPERTY LABELS more)
+  set_property(TEST docs_client_examples docs_manual_durable docs_manual_memory docs_manual_sharded
+                    docs_migration_redis7 docs_recipes docs_sandbox APPEND PROPERTY LABELS more)
   set_property(TEST docs_migration_redis8 docs_migration_valkey9 APPEND PROPERTY LABELS long)
 
   # Needs the package celery, and Erlang. `./test long --only protocol` installs the first.

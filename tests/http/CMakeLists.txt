@@ -20,6 +20,6 @@ foreach(part IN ITEMS web monitoring)
     COMMAND env RAM_IO_THREADS=3 python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${part}.py
     LABELS process io-threads TIMEOUT 300)
 endforeach()
-set_property(TEST http_data http_haproxy http_monitoring http_page http_web_3_threads
-             APPEND PROPERTY LABELS more)
+set_property(TEST http_data http_haproxy http_monitoring http_page http_shard_probes http_warnings
+                  http_web_3_threads APPEND PROPERTY LABELS more)
 set_property(TEST http_monitoring_3_threads APPEND PROPERTY LABELS long variants)

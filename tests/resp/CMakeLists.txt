@@ -65,11 +65,12 @@ ram_resp_test(generated_newer FILE generated LABELS more ENVIRONMENT RAM_SEEDS=2
         Redis8.test_geo Redis8.test_increx Valkey9.test_all_families Valkey9.test_streams
         Valkey9.test_field_ttls Valkey9.test_geo)
 ram_resp_test(redis_cluster_failover FILE redis_cluster CASES LeaderFaults LABELS more)
-ram_resp_test(shard_features CASES Split Memory)
+ram_resp_test(shard_features CASES Split Memory LABELS more)
 ram_resp_test(differential_newer FILE differential CASES Redis8 Valkey9 LABELS more)
 ram_resp_test(field_expiry FILE field_ttls CASES Expiry)
-ram_resp_test(field_ttls CASES Alone Redis8 Valkey9)
-foreach(part IN ITEMS import ioredis sentinel tracking)
+ram_resp_test(field_ttls CASES Alone Redis8 Valkey9 LABELS more)
+foreach(part IN ITEMS access clients import ioredis listeners migration round_trip sentinel sets
+                      tracking)
   set(labels_of_${part} more)
 endforeach()
 foreach(part IN ITEMS access
@@ -83,9 +84,9 @@ foreach(part IN ITEMS access
                       ioredis sentinel)
   ram_resp_test(${part} LABELS ${labels_of_${part}})
 endforeach()
-ram_resp_test(changes CASES Changes)
+ram_resp_test(changes CASES Changes LABELS more)
 ram_resp_entry(changes_crowd changes CASES Crowd)
-ram_resp_entry(watch_command changes CASES WatchCommand Shards)
+ram_resp_entry(watch_command changes CASES WatchCommand Shards LABELS more)
 
 # The label `asan-server` selects what runs against a server that is built with the address
 # sanitizer.
@@ -93,8 +94,8 @@ set_property(TEST resp_scripts_3_threads resp_messages_durable_3_threads resp_tr
                   resp_access resp_import_durable resp_listeners_3_threads resp_lists
              APPEND PROPERTY LABELS asan-server)
 
-ram_resp_entry(io_threads io_threads LABELS io-threads asan-server)
-ram_resp_entry(many_subscriptions many_subscriptions)
+ram_resp_entry(io_threads io_threads LABELS io-threads asan-server more)
+ram_resp_entry(many_subscriptions many_subscriptions LABELS more)
 # A source waits five seconds before each snapshot, so these are split to run side by side.
 ram_resp_entry(follow follow CASES UnderWrites ImportMode)
 ram_resp_entry(follow_cut_over follow CASES CutOver)
@@ -110,16 +111,19 @@ ram_resp_entry(follow_successors follow_failover CASES Replicas LABELS long)
 ram_resp_entry(follow_advice follow_failover CASES LeftBehind Advice)
 ram_resp_entry(follow_stream follow_stream)
 ram_resp_entry(follow_cluster follow_cluster CASES UnderWrites Refusals BesideValkey)
-set_property(TEST resp_follow resp_follow_cluster resp_follow_cut_over
-                  resp_follow_resuming resp_follow_sentinel resp_follow_source resp_follow_stream
-                  APPEND PROPERTY LABELS more)
+set_property(TEST resp_follow resp_follow_advice resp_follow_cluster resp_follow_cut_over
+                  resp_follow_interrupted resp_follow_resuming resp_follow_sentinel
+                  resp_follow_source resp_follow_stream APPEND PROPERTY LABELS more)
 # These mostly wait. They start first, while the linters use the cores.
 set_tests_properties(resp_follow_resuming resp_follow_source resp_follow_sentinel
                      PROPERTIES COST 100)
 ram_resp_entry(follow_cluster_long follow_cluster
   CASES Failovers RefusalsWithDefaults BesideValkeyWithDefaults LABELS long)
-foreach(part IN ITEMS load_files way_back import_status counters limits transactions)
+foreach(part IN ITEMS counters transactions)
   ram_resp_entry(${part} ${part})
+endforeach()
+foreach(part IN ITEMS import_status limits load_files way_back)
+  ram_resp_entry(${part} ${part} LABELS more)
 endforeach()
 
 add_library(ram_step_timer MODULE EXCLUDE_FROM_ALL step_timer.cc)
