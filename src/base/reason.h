@@ -16,6 +16,7 @@ namespace ram {
 enum class detail::Reason : uint8_t {
   kNone = 0,  // the code says all that a caller needs
 
+  kAwaitsRaise,    // kJoining: the read barrier has passed, but the data is below kLevelServedMin
   kDataDirectory,  // the data directory cannot be used: kInvalid at a start, kJoining at a clone
   kDisksFull,      // kUnavailable: too many members cannot write their log
   kImportMode,     // kInvalid: the table refuses writes during a migration

@@ -4,13 +4,23 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/reason.h"
 #include "consensus/entry_log.h"
 #include "node/node_core.h"
 
 namespace ram::node {
 
 void NodeCore::fence(Instant now, Instant deadline, Trust trust, FenceDone done) {
-  if (const Status status = refusal(now); !status.ok()) return reads_.refuse(status, done);
+  if (const Status status = refusal_of_operators(now); !status.ok()) {
+    return reads_.refuse(status, done);
+  }
+  // No read may follow before the raise. But an operator's login needs the current users.
+  if (node_.awaits_raise()) [[unlikely]] {
+    done = [this, done = std::move(done)](const Status& status) {
+      const bool is_early = status.ok() && node_.awaits_raise();
+      done(is_early ? with_reason(Reason::kAwaitsRaise, no_raise()) : status);
+    };
+  }
   node_.wake();
   next_call_deadline_ = std::min(next_call_deadline_, deadline);
   reads_.ask(deadline, trust == Trust::kQuorum, std::move(done));

@@ -92,7 +92,10 @@ void NodeCore::start(Instant now) {
 
 Status NodeCore::refusal(Instant now) const {
   if (Status status = refusal_of_operators(now); !status.ok()) return status;
-  if (!node_.awaits_raise()) return Status();
+  return node_.awaits_raise() ? no_raise() : Status();
+}
+
+Status NodeCore::no_raise() const {
   return Status::joining("this node waits for " + level_.what_raise_waits_for());
 }
 

@@ -244,6 +244,7 @@ class NodeCore final : consensus::Transport,
   // The same for an operator's request, which need not wait for the raise of old data.
   Status refusal_of_operators(Instant now) const;
   Status no_majority() const;
+  Status no_raise() const;
 
   // ---- the port of the waiters (core_blocking.cc) ----
   bool is_leaving() const override;

@@ -204,9 +204,11 @@ Login::Admission Login::look_up(const Command& command, Words words, Position po
     const Status* const ended = front_.calls().fence_status(fence_);
     if (ended == nullptr) return Admission::kWaits;
     const bool passed = ended->ok();
+    // Before the raise the users are current, and the node itself refuses the calls on data.
     const bool cannot_learn_more =
-        needs_barrier && !asks_others(command) &&
-        (access::are_users_known(*ended, !may_lack_state) || recovers_clone(command, *ended));
+        reason_of(*ended) == Reason::kAwaitsRaise ||
+        (needs_barrier && !asks_others(command) &&
+         (access::are_users_known(*ended, !may_lack_state) || recovers_clone(command, *ended)));
     if (!passed && !cannot_learn_more && !refuse(error_line(*ended))) return Admission::kWaits;
     front_.calls().leave_fence(std::exchange(fence_, 0));
     if (!passed) return cannot_learn_more ? Admission::kTaken : Admission::kRefused;
