@@ -74,7 +74,7 @@ Attempt::Attempt(const void* slot, const channels::Subscriptions& audience,
   Moment::Inside& moment = Moment::Inside::of(*this);
   const ElapsedMs time = moment.slot.time_now();
   // Data below level 5 is raised before any transaction commits.
-  const Level level = std::max(moment.reading->store().level(), kLevelFive);
+  const Level level = std::max(moment.reading->store().level(), kLevelServedMin);
   const value::Now now{
       .stamp = time, .wall = moment.slot.wall(time), .elapsed = time, .level = level};
   edits_ = std::make_unique<Edits>(*moment.reading, now, audience);

@@ -22,7 +22,7 @@ inline constexpr std::array<std::string_view, 7> kRedisEvictionPolicies = {
     "allkeys-lfu", "volatile-lru", "volatile-lfu"};
 
 // The row of value::kSettingsTable with the policy that was set at run time, under its Redis name.
-// It replaces --when-full on all nodes. From level 3 on.
+// It replaces --when-full on all nodes.
 inline constexpr std::string_view kEvictionPolicySetting = "maxmemory-policy";
 
 // Accepts the names of both lists.

@@ -38,12 +38,12 @@ struct Timeouts {
 
   // ---- Failure detection ----
 
-  // From level 3 on.
+  // The pace of every new cluster.
   FailoverPace short_pace{.heartbeat = failover_after / 20,
                           .lease = failover_after * 2 / 5,
                           .pre_vote_silence = failover_after * 7 / 20,
                           .first_turn = failover_after * 9 / 20};
-  // Below level 3, and in a cluster whose links were too slow for the short lease at the raise.
+  // The pace of a cluster that began with ram 0.3 or older on slow links, and keeps it.
   FailoverPace long_pace{.heartbeat = failover_after / 10,
                          .lease = failover_after * 3 / 5,
                          .pre_vote_silence = failover_after,

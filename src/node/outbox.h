@@ -11,8 +11,8 @@
 //   after a pause is announced at once, which costs less than the heartbeats do.
 // - A member that has waited within kDemandLifetime also gets it at once, unless each write closely
 //   follows the previous one. Then the index waits for at most kStableDelayMax.
-// - Any other member gets it kIdleStableInterval after the previous one. This needs cluster level
-//   3, where members report that their clients wait.
+// - Any other member gets it kIdleStableInterval after the previous one. Members report it
+//   when their clients wait.
 // - In a stream of writes, that interval is kStreamStableInterval for a member that has not waited
 //   within kIdleAfter: it takes no writes, and rarely reads the keys being written. Its next read
 //   of such a key pays a round trip, and its stale reads lag by up to the interval.

@@ -298,7 +298,7 @@ int run(server::Plan plan, const ServeOptions& options, const BootstrapFile& fil
   std::atomic<ExitCode> failure_code = kFailed;
   plan.options.on_failure = [&failure_code, &signals](const Status& why) {
     if (why.code() == Code::kUnavailable) failure_code = kIoError;
-    signals.stop("reason=--data-dir");
+    signals.stop("reason=failure");
   };
   LeaveRequests shutdown_requests([&signals] { signals.stop("command=SHUTDOWN"); });
   plan.front.limits.shut_down = [&shutdown_requests](Callback<Status> stopped) {

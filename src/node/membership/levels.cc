@@ -65,7 +65,8 @@ std::string who_is_below(Level level, const consensus::Configuration& members) {
 Status too_old_to_upgrade(const std::string& cause) {
   return Status::invalid(cause +
                          ", so this version cannot run in that cluster. Run ram 0.9.0 on all "
-                         "nodes, without --hold-level, then `ram raise`, and then upgrade again");
+                         "nodes, without --hold-level, then `ram raise`, and then upgrade again. "
+                         "If the cluster is at level 5 already, stop or upgrade that node instead");
 }
 
 }  // namespace ram::node
