@@ -382,7 +382,7 @@ std::optional<std::string> ScriptCommands::select_by_source(std::string_view sou
     return on_too_large(job, script_is_too_large() + "; nothing was applied. Split it");
   }
   // A flush earlier in this attempt will drop the remembered scripts, so this one is stored.
-  if (!is_function && (has_flushed_ || sources_.is_wanted(run.program.sha))) {
+  if (!is_function && tries_->may_cache && (has_flushed_ || sources_.is_wanted(run.program.sha))) {
     keep(run.program, job);
   } else {
     just_now_ = interpreter_.last_look();
@@ -479,7 +479,9 @@ ScriptSources::Known ScriptCommands::find(std::string_view sha) {
 
 void ScriptCommands::keep(const script::Program& program, ScriptJob& job) {
   if (stored_script(*attempt_, program.sha)) return sources_.on_loaded(program.sha);
-  job.writes |= cache_script(*attempt_, program.sha, program.source, job.context.memory_limit);
+  if (!cache_script(*attempt_, program.sha, program.source, job.context.memory_limit)) return;
+  job.writes = true;
+  tries_->has_cached = true;
 }
 
 ScriptCommands::End ScriptCommands::load(ScriptJob& job, std::string_view source,

@@ -43,6 +43,10 @@ struct ScriptTries {
   Duration slice;  // a job that takes longer counts as slow
   ScriptPool pool = ScriptPool::kWriting;
   OffCpuTime off_cpu_time = nullptr;  // does not count against a slice; null: all time counts
+  // Whether the transaction may cache scripts, which the client did not ask for and which can make
+  // it too large; and whether the last attempt has cached one.
+  bool may_cache = true;
+  bool has_cached = false;
   CallTime time = {};
   // Why the last request for a reservation was refused; empty if it was not.
   std::string why_not_reserved = {};
@@ -125,7 +129,7 @@ class ScriptCommands {
   void flush(Words how, Reply& reply);
   // Null if the script is unknown.
   ScriptSources::Known find(std::string_view sha);
-  // Caches the script for all nodes, unless it is too large for the cache or the transaction.
+  // Caches the script for all nodes, unless it is too large.
   void keep(const script::Program& program, ScriptJob& job);
   std::string why_ended(script::Ending ending, const ScriptJob& job,
                         const script::Program& program) const;

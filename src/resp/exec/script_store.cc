@@ -4,7 +4,6 @@
 #include <cstdint>
 #include <string>
 
-#include "api/server_port.h"
 #include "base/codec.h"
 #include "base/table_name.h"
 #include "value/tables/memory_tables.h"
@@ -19,10 +18,6 @@ using value::kScriptsTable;
 using value::kScriptsUsageKey;
 
 constexpr size_t kShaDigits = 40;
-// Upper bounds of what caching a script adds to a transaction, apart from its source: two guards
-// and two edits for each script that is added or evicted, and for the usage rows.
-constexpr size_t kCachingParts = 4 * (kCachedScriptsMax + 2);
-constexpr size_t kCachingBytes = 128 * kCachingParts;
 
 // The order of the cached scripts: their SHA-1 by a decimal serial number, and a usage row.
 constexpr auto kQueueTableBytes = system_table_name("script queue");
@@ -127,11 +122,7 @@ bool cache_script(Attempt& attempt, std::string_view sha, std::string_view sourc
                   size_t memory_limit) {
   const size_t bytes_max = memory_limit == 0 ? kCachedScriptsBytesMax
                                              : std::min(kCachedScriptsBytesMax, memory_limit / 16);
-  if (source.size() > bytes_max ||
-      !StagedParts::has_room(attempt, script_store::kCachingParts,
-                             script_store::kCachingBytes + source.size())) {
-    return false;
-  }
+  if (source.size() > bytes_max) return false;
   script_store::Usage usage = script_store::usage_of_cache(attempt);
   while (usage.count >= kCachedScriptsMax ||
          (usage.count > 0 && usage.bytes + source.size() > bytes_max)) {

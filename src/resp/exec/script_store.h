@@ -33,8 +33,7 @@ std::optional<std::string_view> stored_script(const Moment& moment, std::string_
 bool load_script(Attempt& attempt, std::string_view sha, std::string_view source);
 
 // Evicts as many cached scripts as needed to stay within a sixteenth of `memory_limit`; 0 means no
-// limit. False: nothing was done, because this script alone is larger, or might not fit into the
-// transaction. Requires: it is not stored.
+// limit. False: this script alone is larger, and nothing was done. Requires: it is not stored.
 bool cache_script(Attempt& attempt, std::string_view sha, std::string_view source,
                   size_t memory_limit);
 

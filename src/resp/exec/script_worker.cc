@@ -190,6 +190,7 @@ ScriptWorker::Jobs ScriptWorker::work(Jobs jobs, Duration slice, ScriptPool pool
 // here: each job has its own deadline, which drop_late() enforces.
 RetryPolicy::Step ScriptWorker::run(Jobs& jobs, std::optional<Batch>& batch, ScriptTries& tries,
                                     Jobs& later) {
+  tries.has_cached = false;
   const Instant began = clock_.now();
   Attempt attempt = node_.attempt();
   if (tries.pool != ScriptPool::kReading) Detail::expect_edits(attempt, count_commands(jobs));
@@ -302,7 +303,7 @@ void ScriptWorker::sort_out(Jobs& jobs, ScriptTries& tries, Jobs& later) {
     if (done.ok() && done->outcome == ram::Outcome::kApplied) {
       alone[0].answer();
     } else if (done.ok() || done.status().code() == Code::kInvalid) {
-      // The batch may be invalid only because its snapshot was stale. The next pool finds that out.
+      // The batch may be invalid only because of a cached script. The next pool finds that out too.
       give_up(alone[0]);
     } else {
       handle_failed_commit(alone, done.status(), tries, later);
@@ -344,6 +345,10 @@ bool ScriptWorker::take_effect(Jobs& jobs, Batch&& batch, ScriptTries& tries, Jo
   if (!answers) ended = clock_.now();
   const Duration round_trip = ended - sent;
   if (!done.ok()) {
+    if (tries.has_cached && done.status().code() == Code::kInvalid) {
+      tries.may_cache = false;
+      return false;
+    }
     // The log has not checked the guards, and a current snapshot may give a valid batch.
     if (done.status().code() == Code::kInvalid && !policy_.is_fresh()) return !fence(jobs, tries);
     handle_failed_commit(jobs, done.status(), tries, later);
