@@ -43,7 +43,7 @@ settings() ->
       leases => {one_of, [true, false]},
       clock_drift => float,
       clock_device => device,
-      hold_level => {integer, 0, 255},
+      hold_level => {integer, 5, 255},
       test_isolation => {one_of, [true, false]},
       log_level => {one_of, [debug, info, warning, error]}}.
 

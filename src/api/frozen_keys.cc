@@ -23,7 +23,6 @@ class KeysOfView final : public value::FrozenKeys {
     store_.for_each_table([&](const store::Table& table) { names.emplace_back(table.name()); });
     return names;
   }
-  bool has_collections() const override { return store_.collections() > 0; }
   bool has_bags() const override {
     constexpr size_t kDefinitionsPerStep = 64;
     const store::Reading reading(slot_);

@@ -69,9 +69,7 @@ enum class detail::Reason : uint8_t {
   kNoPasswordSet,
   kNoSuchLibrary,
   kOnlyOneShard,
-  kSyntaxError,
   kUnknownCommand,
-  kWrongArity,
 };
 using detail::Reason;
 

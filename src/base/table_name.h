@@ -2,7 +2,7 @@
 //
 // System tables, such as the table of users, are ordinary tables in the log and in snapshots. But
 // their names are longer than any name that a client may use. So no client can name one, and no
-// table from an older version can clash with one. Nodes of level 0 have no system tables.
+// table from an older version can clash with one.
 //
 // Pure functions.
 #pragma once

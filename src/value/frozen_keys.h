@@ -40,9 +40,8 @@ struct FrozenKey {
 
 class FrozenKeys {
  public:
-  // These six are for the call that froze the keys.
+  // These five are for the call that froze the keys.
   virtual std::vector<std::string> tables() const = 0;
-  virtual bool has_collections() const = 0;
   virtual bool has_bags() const = 0;  // of Erlang's ram_ets
   // A shard also has keys that it does not serve, and next() does not skip them.
   virtual ServedSlots served_slots() const = 0;

@@ -4,7 +4,8 @@
 // transaction as the command. A retry with that token, at any node, gets the stored reply and
 // changes nothing.
 //
-// Each user has its own tokens. The table has three kinds of rows:
+// Each user has its own tokens. Stored data can have rows of version 0.2.0, which knew only one row
+// for a token. So the table has three kinds of rows:
 //
 //   the token          the command's hash and its reply, for the first user of the token
 //   user_key(token)    that user's name; missing if 0.2.0 wrote the row, which is then anybody's
