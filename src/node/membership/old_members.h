@@ -1,9 +1,9 @@
 // Stops a node that would otherwise run beside a member below kLevelServedMin
 // (docs/internals/membership.md section 8).
 //
-// This version cannot serve with such a member, and the raise would end that member. So a node looks
-// for one while it has no data, or data below that level. It stops before it has changed anything
-// that the old version needs. From the raise on, no answer of another node stops it.
+// This version cannot serve with such a member, and the raise would end that member. So a node
+// looks for one while it has no data, or data below that level. It stops before it has changed
+// anything that the old version needs. From the raise on, no answer of another node stops it.
 //
 // One thread.
 #pragma once
