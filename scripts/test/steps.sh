@@ -64,6 +64,7 @@ seed_modes=(
   '40 --from 1 --seconds 10 --frozen-clocks'
   '10 --from 1 --seconds 8 --nodes 8 --fleet' # larger fleets take too long for these steps
   '5 --from 1001 --seconds 8 --nodes 8 --fleet --disks'
+  '60 --from 1 --seconds 8 --raise'
   '60 --from 1 --shards'
   '15 --from 20001 --shards --disks'
 )

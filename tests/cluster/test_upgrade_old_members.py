@@ -48,13 +48,19 @@ class RunningMembers(Case):
     def check_waits_for_the_raise(self, node, others):
         """The others support level 5, but their cluster has not risen."""
         term = nodes.leader_of(others).status()["term"]
+        others[0].ask("ACL", "SETUSER", "operator", "on", ">secret", "+@all", "~*")
         try:
             self.check_serves_nothing(self.start_new(node))
         except AssertionError:
             # After a stall, the new node may have been elected. It then raises the level itself.
             if node.status().get("term", term) == term or node.status()["level"] < 5:
                 raise
-        self.must("raise", address_of(others[0]), program=self.old)
+        nodes.wait_until(
+            lambda: node.is_ok() or "`ram raise`" in node.status().get("waiting_for", ""),
+            "it says what to do")
+        self.assertEqual(node.ask("AUTH", "operator", "secret"), b"OK")
+        self.assertRaisesRegex(resp.CommandError, "^WRONGPASS", node.ask, "AUTH", "operator", "x")
+        self.must("raise", address_of(node))
         self.must("status", "--wait", "--fail-on", "few-voters", address_of(node))
 
     def follow_the_advice(self, level, is_durable):
