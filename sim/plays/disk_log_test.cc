@@ -201,12 +201,20 @@ TEST(DiskLog, AJoinerSavesTheEntriesThatWereNotAppliedYet) {
     if (!s.found(3)) return false;
     Place& leader = s.leader();
     Place& joiner = s.at(3);
-    joiner.disk().set_slowdown(20ms);  // entries arrive while it opens its log
     joiner.start();
-    for (int i = 0; i < 2000 && !joiner.disk().member(); ++i) {
-      s.write(leader, "busy", "value");
-      s.pass(500us);
-    }
+    if (!s.pass_until([&] { return joiner.core().replica() != nullptr; })) return false;
+    // It opens its log only after it has received an entry that is not committed.
+    joiner.disk().stall();
+    s.pass(100ms);
+    s.lose([&](size_t, size_t to, const node::Frame& frame) {
+      return to != joiner.number() && has_entries(frame);
+    });
+    s.write(leader, "early", "value");
+    const auto has_tail = [&] { return joiner.core().replica()->last() > leader.core().applied(); };
+    if (!s.pass_until(has_tail, 100ms)) return false;
+    joiner.disk().unstall();
+    s.pass(50ms);
+    s.lose(nullptr);
     if (!s.settle() || !s.written(leader, "key", "value")) return false;
     s.lose_power();
     for (size_t i = 0; i < 4; ++i) resumes(s, s.at(i));
