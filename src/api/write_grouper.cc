@@ -43,13 +43,17 @@ class WriteGrouper::Group final : public node::WriteGroup {
   // Decoded here, so that long answers are copied at most once.
   [[gnu::noinline]] void push_decoded(uint32_t index, const value::Reply& reply) {
     const bool is_long = reply.first_value && reply.first_value->size() >= kSharedStringBytesMin;
-    auto* const sharing =
-        is_long && expected.empty() ? dynamic_cast<SharedAnswerSink*>(&sink_) : nullptr;
-    if (sharing == nullptr) return push(index, BatchAccess::result_of(reply, expected));
-    value::Reply rest = reply;
-    rest.first_value = std::make_shared<const SharedBytes>();
-    flush();
-    sharing->push_shared(tags[index], *BatchAccess::result_of(rest, expected), *reply.first_value);
+    if (auto* const sharing = is_long ? dynamic_cast<SharedAnswerSink*>(&sink_) : nullptr) {
+      value::Reply rest = reply;
+      rest.first_value = std::make_shared<const SharedBytes>();
+      BatchResult result = *BatchAccess::result_of(rest, expected);
+      // Without answers of its own, the value belongs to one of the batch's steps.
+      if (!result.answers.empty()) {
+        flush();
+        return sharing->push_shared(tags[index], std::move(result), *reply.first_value);
+      }
+    }
+    push(index, BatchAccess::result_of(reply, expected));
   }
   void push(uint32_t index, Result<BatchResult> result) {
     flush();  // the sink gets the results in the order of their revisions

@@ -391,8 +391,9 @@ void Pipeline::check_reads(size_t first, size_t first_word) {
       return true;
     });
   }
-  // The result of a batch with steps has its own copy of the old value, so a deep pipeline must pay
-  // for those copies. Unless memory is ample, admit_request() has seen to that.
+  // A failed condition leaves the old value in place, and each result copies it if it has pages. So
+  // a deep pipeline must pay for those copies. Unless memory is ample, admit_request() has seen to
+  // that.
   const bool owes_copy = batch.steps() > 0 && front_.memory().is_ample();
   const uint32_t index = connection_.commit(batch, parser_.size());
   enqueue({.command = &command,

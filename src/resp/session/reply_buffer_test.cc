@@ -24,7 +24,7 @@ class LongStrings : public FrontTest {
 
 TEST_F(LongStrings, AreSentWithoutACopy) {
   for (const char* const command :
-       {"GET a", "GETDEL a", "GETEX a EX 100", "GETSET a x", "SET a x GET"}) {
+       {"GET a", "GETDEL a", "GETEX a EX 100", "GETSET a x", "SET a x GET", "SET a x NX GET"}) {
     const std::string a = put("a", 'v');
     EXPECT_EQ(ask(command), a) << command;
     EXPECT_EQ(take_shared_count(), 1U) << command;
@@ -44,7 +44,6 @@ TEST_F(LongStrings, KeepTheirPlacesAmongOtherReplies) {
 
 TEST_F(LongStrings, AreCopiedForOtherKindsOfReply) {
   const std::string a = put("a", 'v');
-  EXPECT_EQ(ask("SET a x NX GET"), a);
   EXPECT_TRUE(ask("GETEX a EX 0").starts_with("-ERR invalid expire"));
   ask("RPUSH tree " + std::string(2'000, 'e'));
   ask("MULTI\r\nGETDEL a\r\nLLEN tree");
@@ -52,7 +51,7 @@ TEST_F(LongStrings, AreCopiedForOtherKindsOfReply) {
   EXPECT_EQ(take_shared_count(), 0U);
 }
 
-TEST_F(LongStrings, ThatAreCopiedLimitThePipelineEvenIfMemoryIsAmple) {
+TEST_F(LongStrings, LimitAPipelineOfConditionalSetsEvenIfMemoryIsAmple) {
   constexpr size_t kSize = size_t{256} << 10;
   FrontOptions options;
   options.reply_bytes_max = 2 * kSize;
