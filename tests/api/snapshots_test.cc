@@ -196,6 +196,7 @@ TEST_F(Snapshots, EachCallbackMayDestroyItsOwnWatch) {
     SCOPED_TRACE(last);
     std::promise<void> may_continue;
     std::atomic<bool> is_armed = false;
+    std::atomic<bool> is_in_change = false;
     std::atomic<bool> is_destroyed = false;
     SnapshotWatch watch;
     auto capture = std::make_shared<int>();
@@ -211,7 +212,8 @@ TEST_F(Snapshots, EachCallbackMayDestroyItsOwnWatch) {
       watch = *table_.follow(
           "k", {.on_snapshot = [called](const Snapshot&) { called("snapshot"); },
                 .on_change =
-                    [called, continues](const Change&) {
+                    [called, continues, &is_in_change](const Change&) {
+                      is_in_change = true;
                       continues.wait();
                       called("change");
                     },
@@ -219,6 +221,8 @@ TEST_F(Snapshots, EachCallbackMayDestroyItsOwnWatch) {
     }
     is_armed = true;
     ASSERT_TRUE(table_.put("k", "1").ok());
+    // Otherwise the history could be overrun before any change is delivered.
+    EXPECT_TRUE(eventually([&] { return is_in_change.load(); }));
     ASSERT_TRUE(table_.put("k", "2").ok());
     overrun_history();
     may_continue.set_value();
