@@ -170,8 +170,8 @@ Result<std::string> read_text_file(const std::string& path, size_t bytes_max) {
 
 std::string doubtful_encoding(std::string_view secret) {
   if (utf8_prefix(secret) == secret.size()) return "";
-  return "is not valid UTF-8, and its bytes count as they are; if it is text, save the file as "
-         "UTF-8";
+  return "is not valid UTF-8, so its bytes are used unchanged. If you save the file as UTF-8, the "
+         "value changes, so rotate one that is in use (docs/operating/secure.md)";
 }
 
 std::string doubtful_comment(std::string_view text) {

@@ -54,8 +54,8 @@ TEST(SavedText, InvalidUtf8KeepsItsBytesAndGetsAWarning) {
   const std::string latin1 = "# K\xF6ln\nK\xF6ln\xFF\xFE\n";
   EXPECT_EQ(text_of(latin1), latin1);
   EXPECT_EQ(doubtful_comment(latin1),
-            "line 2 is not valid UTF-8, and its bytes count as they are; if it is text, save the "
-            "file as UTF-8");
+            "line 2 is not valid UTF-8, so its bytes are used unchanged. If you save the file as "
+            "UTF-8, the value changes, so rotate one that is in use (docs/operating/secure.md)");
 }
 
 TEST(SavedText, NamesWhatOnlyLooksLikeAscii) {

@@ -116,7 +116,7 @@ TEST_F(Levels, ANodeWithoutDataStopsForAnOldMemberButNotForOtherOldNodes) {
   const Status failure = village_->core(0).failure();
   EXPECT_EQ(failure.code(), Code::kInvalid);
   EXPECT_THAT(failure.message(), HasSubstr("n1:1 is below format level 5 (old runs 0.5.0)"));
-  EXPECT_THAT(failure.message(), HasSubstr("Run ram 0.9.0 on all nodes"));
+  EXPECT_THAT(failure.message(), HasSubstr("upgrade node by node to ram 0.9.0"));
   const size_t sent = village_->sent_to("n1:1");
   village_->run(1s);
   EXPECT_EQ(village_->sent_to("n1:1"), sent) << "it goes on asking to join";

@@ -273,7 +273,7 @@ constexpr OptionRow kRows[] = {
      "Keep the cluster's format level at or below N, so that\n"
      "an upgrade can be rolled back (5 is version 0.9).\n"
      "ram status shows the levels",
-     "from 5 to 255. To upgrade from a lower level, remove it under ram 0.9.0, and run `ram raise`",
+     "from 5 to 255. Remove a lower level; for a rolling upgrade, do that under ram 0.9.0",
      [](const ServeOptions& options) {
        const unsigned level = options.hold_level.value_or(UINT8_MAX);
        return level >= static_cast<unsigned>(kLevelServedMin) && level <= UINT8_MAX;

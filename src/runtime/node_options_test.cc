@@ -116,7 +116,7 @@ TEST(NodeOptions, ANonVotingNodeNeedsAJoinListAndLevelTwo) {
 
 TEST(NodeOptions, ALevelThatThisVersionCannotServeCannotBeHeld) {
   for (const unsigned level : {0U, 4U}) {
-    EXPECT_THAT(refusal({.hold_level = level}), HasSubstr("remove it under ram 0.9.0"));
+    EXPECT_THAT(refusal({.hold_level = level}), HasSubstr("Remove a lower level"));
   }
   EXPECT_TRUE(check_options({.hold_level = 5}).ok());
 }

@@ -58,6 +58,8 @@ class RunningMembers(Case):
         nodes.wait_until(
             lambda: node.is_ok() or "`ram raise`" in node.status().get("waiting_for", ""),
             "it says what to do")
+        nodes.wait_until(lambda: node.is_ok() or "this node answers LOADING" in node.log(),
+                         "its log says so too")
         self.assertEqual(node.ask("AUTH", "operator", "secret"), b"OK")
         self.assertRaisesRegex(resp.CommandError, "^WRONGPASS", node.ask, "AUTH", "operator", "x")
         self.must("raise", address_of(node))

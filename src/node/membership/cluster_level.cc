@@ -47,10 +47,21 @@ std::string ClusterLevel::what_raise_waits_for() const {
          who_is_below(kLevelServedMin, members);
 }
 
+// A leader of this version raises the level within moments, so only a longer wait is logged.
+void ClusterLevel::log_wait_for_raise(Instant now) {
+  if (!node_.leader() || next_wait_log_ == kNever) {
+    next_wait_log_ = now + node_.timeouts().no_quorum;
+  } else if (now >= next_wait_log_) {
+    next_wait_log_ = now + node_.timeouts().waiting_log_interval;
+    node_.log().warning("this node answers LOADING, and waits for " + what_raise_waits_for());
+  }
+}
+
 void ClusterLevel::watch_level(Instant now) {
   if (node_.machine().level() >= kLevelOfThis || node_.replica().latest().servers.empty()) return;
   if (node_.awaits_raise()) {
     if (has_majority_at(kLevelServedMin, node_.replica().latest())) raise_to(now, kLevelServedMin);
+    log_wait_for_raise(now);
     return;
   }
   Level common = common_level(node_.replica().latest());
@@ -70,8 +81,7 @@ void ClusterLevel::raise_to(Instant now, Level level) {
       level <= node_.level_in_log())
     return;
   node_.log().info("raising the format level from " + number_of(node_.machine().level()) + " to " +
-                   number_of(level) + ": the upgrade is finalized, and every node needs " +
-                   first_version_of(level) + " or later");
+                   number_of(level) + ": the upgrade is finalized");
   SharedBytes record(machine::encode_raise(node_.id(), level, node_.machine().parameters().order));
   submit_(now, record);
 }

@@ -41,11 +41,13 @@ class ClusterLevel {
 
  private:
   void raise_to(Instant now, Level level);
+  void log_wait_for_raise(Instant now);
 
   LocalNode& node_;
   const Membership& membership_;
   const Submit submit_;
   LevelWatch level_watch_;
+  Instant next_wait_log_ = kNever;
 };
 
 }  // namespace ram::node

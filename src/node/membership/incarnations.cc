@@ -201,7 +201,8 @@ void Incarnations::check_own(Instant now) {
   node_.set_described();
   membership_.on_described();
   node_.leases().on_described(now);
-  node_.log().info("the cluster has registered this node's restart; it serves clients again");
+  node_.log().info(std::string("the cluster has registered this node's restart") +
+                   (node_.may_serve() ? "; it serves clients again" : ""));
   for (const auto& [code, text] : membership_.identity_reasons(now)) {
     if (code == HealthCode::kNoJoin) node_.log().warning(text);
   }

@@ -63,10 +63,12 @@ std::string who_is_below(Level level, const consensus::Configuration& members) {
 }
 
 Status too_old_to_upgrade(const std::string& cause) {
-  return Status::invalid(cause +
-                         ", so this version cannot run in that cluster. Run ram 0.9.0 on all "
-                         "nodes, without --hold-level, then `ram raise`, and then upgrade again. "
-                         "If the cluster is at level 5 already, stop or upgrade that node instead");
+  return Status::invalid(
+      cause +
+      ", so this version cannot run beside it. Start this node with its previous version, upgrade "
+      "node by node to ram 0.9.0, remove --hold-level, and run `ram raise`. Or, if the nodes have "
+      "--data-dir, stop them all, and start them with this version. If the others are upgraded "
+      "already, stop or upgrade that one (docs/operating/maintain.md#upgrade)");
 }
 
 }  // namespace ram::node
