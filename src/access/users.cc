@@ -28,7 +28,6 @@ bool accepts(const User& user, std::string_view password) {
 
 bool are_users_known(const Status& barrier, bool has_state) {
   return barrier.ok() || barrier.code() == Code::kUnavailable ||
-         reason_of(barrier) == Reason::kAwaitsRaise ||
          (has_state && reason_of(barrier) == Reason::kNotJoined);
 }
 

@@ -62,6 +62,14 @@ class RunningMembers(Case):
                          "its log says so too")
         self.assertEqual(node.ask("AUTH", "operator", "secret"), b"OK")
         self.assertRaisesRegex(resp.CommandError, "^WRONGPASS", node.ask, "AUTH", "operator", "x")
+        if (self.nodes.directory / node.name).exists():
+            with node.connect() as client:
+                client.call("RAM.READS", "stale")
+                try:
+                    client.call("GET", "key")
+                    self.assertEqual(node.status()["level"], 5)
+                except resp.NotApplied as refusal:
+                    self.assertRegex(str(refusal), "^LOADING")
         self.must("raise", address_of(node))
         self.must("status", "--wait", "--fail-on", "few-voters", address_of(node))
 

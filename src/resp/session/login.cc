@@ -204,9 +204,11 @@ Login::Admission Login::look_up(const Command& command, Words words, Position po
     const Status* const ended = front_.calls().fence_status(fence_);
     if (ended == nullptr) return Admission::kWaits;
     const bool passed = ended->ok();
-    // Before the raise the users are current, and the node itself refuses the calls on data.
+    // Before the raise the users are current, unless a dump has yet to restore them.
+    const bool is_allowed_early = reason_of(*ended) == Reason::kAwaitsRaise &&
+                                  command.has(kLoading) && (!is_guess || front_.server().serves());
     const bool cannot_learn_more =
-        reason_of(*ended) == Reason::kAwaitsRaise ||
+        is_allowed_early ||
         (needs_barrier && !asks_others(command) &&
          (access::are_users_known(*ended, !may_lack_state) || recovers_clone(command, *ended)));
     if (!passed && !cannot_learn_more && !refuse(error_line(*ended))) return Admission::kWaits;
