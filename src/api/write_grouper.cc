@@ -43,17 +43,19 @@ class WriteGrouper::Group final : public node::WriteGroup {
   // Decoded here, so that long answers are copied at most once.
   [[gnu::noinline]] void push_decoded(uint32_t index, const value::Reply& reply) {
     const bool is_long = reply.first_value && reply.first_value->size() >= kSharedStringBytesMin;
-    if (auto* const sharing = is_long ? dynamic_cast<SharedAnswerSink*>(&sink_) : nullptr) {
-      value::Reply rest = reply;
-      rest.first_value = std::make_shared<const SharedBytes>();
-      BatchResult result = *BatchAccess::result_of(rest, expected);
-      // Without answers of its own, the value belongs to one of the batch's steps.
-      if (!result.answers.empty()) {
-        flush();
-        return sharing->push_shared(tags[index], std::move(result), *reply.first_value);
-      }
-    }
-    push(index, BatchAccess::result_of(reply, expected));
+    auto* const sharing =
+        is_long && has_own_answers(reply) ? dynamic_cast<SharedAnswerSink*>(&sink_) : nullptr;
+    if (sharing == nullptr) return push(index, BatchAccess::result_of(reply, expected));
+    value::Reply rest = reply;
+    rest.first_value = std::make_shared<const SharedBytes>();
+    flush();
+    sharing->push_shared(tags[index], *BatchAccess::result_of(rest, expected), *reply.first_value);
+  }
+  // False: all answers belong to the batch's steps.
+  bool has_own_answers(const value::Reply& reply) const {
+    uint32_t in_steps = 0;
+    for (const auto& step : expected.steps) in_steps += step.conditions + step.edits;
+    return reply.answers > in_steps;
   }
   void push(uint32_t index, Result<BatchResult> result) {
     flush();  // the sink gets the results in the order of their revisions
