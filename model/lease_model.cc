@@ -41,6 +41,13 @@
 typedef uint8_t u8;
 typedef uint64_t u64;
 
+// Where a node runs. Evidence for its clock: 's' steady (the machine is never paused, or its clock
+// counts pauses), 'p' a device that the operator has named, 'd' one that it has found, '-' none.
+struct Place {
+  int machine = 0;
+  char evidence = 0;
+};
+
 // ---- parameters ----
 static struct Par {
   int D = 2;     // lease length in ticks
@@ -88,6 +95,14 @@ static struct Par {
   int back = 0;   // R12: one node may restart under its id, with its log. 1: a revoked one; 2: any
   int pair = 0;   // R8.3: one question that the leader answers without a round
   int still = 0;  // section 7: budget of pauses that a node's clock misses, and its witness shows
+
+  int machines = 0;  // >0: guarded leases, with the nodes placed on that many machines
+  Place at[NN], to;  // each node's place, and that of the node that restarts, if it moves
+  int flip = 0;      // budget of times that a device stops or starts being a guard
+  int keep = 0;      // a node keeps its lease and echoes when the one-kernel guard begins or ends
+  int suspend = 0;   // a message from a node that has moved suspends the one-kernel guard
+  int kind[NN]{};    // only nodes of the same kind are symmetric
+
   std::string v;  // broken variant
 } P;
 static bool V_nowait, V_unbounded, V_applycommit, V_nopending, V_nobarrier, V_barrieracked,
@@ -102,6 +117,10 @@ static bool V_forgetquiet, V_oldgrant, V_resumedready, V_twin, V_twinnews, V_twi
 static bool V_shortlend, V_shortunbounded, V_remainder;
 static bool V_askstandby, V_askold;
 static bool V_stillread, V_stillready, V_stillgrant, V_publishfirst, V_stillecho;
+static bool V_blindholds, V_blindready, V_blindanswer, V_blindgrant, V_blindnowait, V_notsteady,
+    V_stopunseen, V_devicekeep, V_clone, V_kernellatest, V_kernelcommit, V_kernellate,
+    V_promoteearly, V_promoteguarded, V_movedwait, V_movedquiet, V_movedlogged, V_movedchange,
+    V_movedgrant, V_movedmajority;
 static int W0, EPSN;  // EPSN = 1+eps
 // R4.3: the wait that is left after a voter's silence.
 static int waitAfter(int quiet) {
@@ -143,6 +162,26 @@ static void setVariant(const std::string& s) {
   X(stillgrant);
   X(publishfirst);
   X(stillecho);
+  X(blindholds);
+  X(blindready);
+  X(blindanswer);
+  X(blindgrant);
+  X(blindnowait);
+  X(notsteady);
+  X(stopunseen);
+  X(devicekeep);
+  X(clone);
+  X(kernellatest);
+  X(kernelcommit);
+  X(kernellate);
+  X(promoteearly);
+  X(promoteguarded);
+  X(movedwait);
+  X(movedquiet);
+  X(movedlogged);
+  X(movedchange);
+  X(movedgrant);
+  X(movedmajority);
   X(nowait)
   X(unbounded)
   X(applycommit)
@@ -163,6 +202,10 @@ enum { FOL, CAND, LEAD };
 // After a pause the loop takes two steps: it voids what the clock has measured, and it publishes
 // what it saw of the device. PUBLISHED is the state between them if they are in the wrong order.
 enum { CALM, PAUSED, VOIDED, PUBLISHED };
+// What guards a node. Without machines, every node is STEADY, and has a witness as well.
+enum { STEADY, DEVICE, KERNEL, UNGUARDED };
+// What v=cover has seen: a pause while a member held a lease, and an unguarded leader's round.
+enum { SAW_PAUSE = 1, SAW_ROUND = 2 };
 enum {
   KW = 0,
   KB = 1,
@@ -208,6 +251,13 @@ struct Node {
   u8 b, joined, W, match[NN], age[NN], lend[NN], ple[NN];
   u8 lm[NN];  // match, as far as the described incarnation has reported it (R12.2)
   u8 pred;    // leader: its own predecessor is in S until W ends (R12.3)
+
+  u8 guard;   // as its readers see it
+  u8 off;     // its device is no guard at present
+  u8 heard;   // suspend=1: it has had a message from a node that has moved to another kernel
+  u8 unsure;  // resumed leader: its wait has not yet passed on the clocks of a majority
+  u8 waited;  // that leader: the members on whose clocks it has passed
+  u8 timer;   // 0, or 1 + what is left of W0 since it first answered that leader
 };
 enum {
   AE = 1,
@@ -221,6 +271,7 @@ struct Msg {
   u8 type, src, dst, term, len, log[LM], c, sg, x, le,
       fresh;  // x: AE/ACK: age of the leader's send time; GRANT: remaining lease
   u8 old;     // an ACK or REL from, or a GRANT for, the predecessor of State::back
+  u8 waited;  // ACK: its tf is at least W0 after that of the first answer in the term
 };
 struct State {
   Node n[NN];
@@ -229,13 +280,15 @@ struct State {
   u8 nMark, nClear, nRaise, nNote, nDesc, nStill;
   u8 who, back;  // 1 + the node that marks are for, and the node that has restarted; 0: none
   u8 tl, tv;     // lease and v of back's predecessor, which is cut off and goes on reading
+  u8 tdev;       // that predecessor reads a device
+  u8 nFlip, saw;
   u8 rph, rnode, rneed, rtgt, rlead,
       rfresh;  // explicit read: 0 none, 1 local, waiting for pending entries up to
                // rtgt, 2 fallback, quorum round under way, 3 fallback, waiting for index rtgt,
                // 4 (pair=1) a question to rlead, which may arrive at any time, and any number of
                // times
 };
-static_assert(sizeof(State) == NN * sizeof(Node) + KM * sizeof(Msg) + 27 + LM, "no padding");
+static_assert(sizeof(State) == NN * sizeof(Node) + KM * sizeof(Msg) + 30 + LM, "no padding");
 
 static inline int vis(const Node& a) {
   if (V_applycommit) return a.c;
@@ -309,6 +362,74 @@ static bool trustsMark(const State& s, const Node& a) {              // R4.4
   return lastApplied(s, a) == KMARK || (V_markpending && has(a.log, vis(a), a.len, KMARK));
 }
 
+// ---- guards ----
+static Place placeOf(const State& s, int n) {
+  return s.back == n + 1 && P.to.evidence ? P.to : P.at[n];
+}
+static bool guarded(const Node& a) {
+  return a.guard != UNGUARDED;
+}
+// Whether all members of the configuration at index `upto` pass node n's test of their ids.
+static bool onOneKernel(const State& s, int n, int upto) {
+  const Node& a = s.n[n];
+  int vo, me;
+  cfgOf(a.log, upto, vo, me);
+  for (int f = 0; f < NN; f++) {
+    Place described = a.heard || has(a.log, 0, upto, KDESC) ? placeOf(s, f) : P.at[f];
+    if ((me >> f & 1) && described.machine != placeOf(s, n).machine && !V_clone) return false;
+  }
+  return true;
+}
+// The first guard that applies. On one kernel, a node does not read a device that it has found.
+static int guardOf(const State& s, int n) {
+  const Node& a = s.n[n];
+  char evidence = a.off ? '-' : placeOf(s, n).evidence;
+  if (evidence == 's') return STEADY;
+  if (evidence == 'p') return DEVICE;
+  if ((V_kernelcommit || onOneKernel(s, n, a.len)) && (V_kernellatest || onOneKernel(s, n, a.c)))
+    return KERNEL;
+  return evidence == 'd' ? DEVICE : UNGUARDED;
+}
+// A resumed node may have left a kernel on which others still hold leases, and its clock runs on
+// when theirs is paused. They all know of the move only once its new description is stable.
+static bool mayHaveMoved(const State& s, const Node& a, int f) {
+  if (!P.machines || s.back != f + 1) return false;
+  return V_movedlogged ? !has(a.log, 0, a.len, KDESC) : !has(s.GL, 0, vis(a), KDESC);
+}
+// R4.3: the silence that candidate n believes of voter f.
+static int believedQuiet(const State& s, int n, int f, int quiet) {
+  return mayHaveMoved(s, s.n[n], f) && !V_movedquiet ? 0 : quiet;
+}
+// Node n has a message from the running incarnation of f.
+static void hear(State& s, int n, int f) {
+  if (P.suspend && s.back == f + 1 && placeOf(s, f).machine != placeOf(s, n).machine)
+    s.n[n].heard = 1;
+}
+// Msg::waited of the answer to m. The leader compares two values of tf; the timer stands for that.
+static bool hasWaited(State& s, const Msg& m) {
+  Node& a = s.n[m.dst];
+  if (!s.n[m.src].unsure || s.n[m.src].term != m.term) return false;
+  if (!a.timer) a.timer = 1 + W0;
+  return a.timer == 1;
+}
+// A leader that may have moved ends its wait when that has passed on the clocks of a majority. One
+// of those is the clock of the kernel that it has left.
+static void endMovedWait(Node& a, int self) {
+  int vo, me;
+  cfgOf(a.log, a.len, vo, me);
+  if (!a.W && pop((a.waited | 1 << self) & vo) * 2 > pop(vo)) a.unsure = a.waited = 0;
+}
+// Until then it changes no configuration, because that would change the majority.
+static bool mayChange(const Node& a) {
+  return !a.unsure || V_movedchange;
+}
+// A new member starts as a standby, and gets a vote once the entry that added it is stable.
+static bool mayPromote(const Node& a, int f, int members) {
+  if (!(members >> f & 1)) return false;
+  if (V_promoteearly || (V_promoteguarded && guarded(a))) return true;
+  return !has(a.log, a.sg, a.len, KADDS + f);
+}
+
 // remaining quorum lease E_L of a leader on its own clock (R3)
 static int leaseL(const Node& a, int self) {
   int vo, me;
@@ -327,6 +448,7 @@ static int leaseL(const Node& a, int self) {
 // The same for its own reads (R5.7, R8.6). Grants use leaseL, which is more than the rules allow.
 static int readyFor(const State& s, int n) {
   if ((marked(s, n) && !V_markleader) || (s.n[n].rev && !V_noteready)) return 0;
+  if (!guarded(s.n[n]) && !V_blindready) return 0;
   return calm(s.n[n]) || V_stillready ? leaseL(s.n[n], n) : 0;
 }
 static bool inS(const Node& a, int self, int f, int members) {
@@ -357,7 +479,7 @@ static void updCommit(Node& a, int self) {
 static int stableTarget(const Node& a, int self) {
   int vo, me;
   cfgOf(a.log, a.len, vo, me);
-  int i = a.pred && a.W ? 0 : a.c;
+  int i = (a.pred && a.W) || a.unsure ? 0 : a.c;
   for (int f = 0; f < NN; f++)
     if (inS(a, self, f, me)) i = std::min<int>(i, f == self ? a.len : a.lm[f]);
   return std::max<int>(i, a.sg);
@@ -395,6 +517,7 @@ static void seen(State& s, int n, Viol& vi) {
 }
 static void leaderWork(State& s, int n, Viol& vi) {
   Node& a = s.n[n];
+  if (a.unsure) endMovedWait(a, n);
   updCommit(a, n);
   s.CM = std::max(s.CM, a.c);
   if (!P.lazy) a.sg = stableTarget(a, n);
@@ -423,6 +546,7 @@ static void stepDown(State& s, int n) {  // to follower in whatever term
   a.role = FOL;
   a.votes = 0;
   a.b = a.joined = a.W = a.left = a.pred = 0;
+  a.unsure = a.waited = a.timer = 0;
   memset(a.lm, 0, NN);
   memset(a.match, 0, NN);
   memset(a.age, 0, NN);
@@ -471,7 +595,7 @@ static bool useless(const State& s, const Msg& m) {
   if (m.type == AE)
     return m.term < a.term ? (!P.sgf || m.sg <= a.sg)
                            : m.term == a.term && m.x >= P.D && m.len <= a.v &&
-                                 (!P.sgf || (m.sg <= a.sg && m.c <= a.c)) && !m.fresh;
+                                 (!P.sgf || (m.sg <= a.sg && m.c <= a.c)) && !m.fresh && !a.timer;
   if (m.type == TOK) return m.term < a.term || (m.term == a.term && m.len <= a.v && m.x >= P.D);
   if (m.type == PVR)
     return !V_prevote || a.term > m.term ||
@@ -479,7 +603,7 @@ static bool useless(const State& s, const Msg& m) {
   if (m.type == ACK)
     return a.role != LEAD || a.term != m.term ||
            (m.c <= a.lm[m.src] && m.x >= a.age[m.src] && (a.joined >> m.src & 1) &&
-            m.le <= a.ple[m.src] && !m.fresh);
+            m.le <= a.ple[m.src] && !m.fresh && !(m.waited && a.unsure));
   if (m.type == GRANT && m.old && !V_oldgrant) return true;  // R12.2
   if (m.type == GRANT)
     return V_grantold ? m.x <= a.lease
@@ -501,9 +625,33 @@ static bool prefixOf(const State& s, const Node& a, int upto) {
     if (i >= upto || a.log[i] != s.GL[i]) return false;
   return true;
 }
+// v=cover with machines: every budget is spent, the last term's whole log is visible, and every
+// guarded member reads from its own memory. On the way, a machine was paused during a lease.
+static bool coversGuards(const State& s) {
+  if (s.saw != (SAW_PAUSE | (P.reads ? SAW_ROUND : 0)) || s.nW < P.Wr || s.nAdd < P.add ||
+      s.nRm < P.rm || s.nFlip < P.flip || (P.back && !has(s.GL, 0, s.G, KDESC)))
+    return false;
+  int vo, me, changes = 0;
+  cfgOf(s.GL, s.G, vo, me);
+  for (int i = 0; i < s.G; i++) changes += ekind(s.GL[i]) >= KRM;
+  if (changes < P.add + P.rm || eterm(s.GL[s.G - 1]) != P.T || (P.Wr && !lastW(s.GL, s.G)))
+    return false;
+  for (int n = 0; n < NN; n++) {
+    const Node& a = s.n[n];
+    if (!a.alive || !(me >> n & 1)) continue;
+    if (a.term != P.T || (a.role == LEAD && a.len != s.G)) return false;
+    if (guardOf(s, n) != UNGUARDED && !(a.role == LEAD ? readyFor(s, n) : readsByLease(a)))
+      return false;
+  }
+  return true;
+}
 static void check(const State& s, Viol& vi) {
   if (vi.what) return;
-  if (V_cover) {  // not a bug: shows that the interesting states are reachable
+  if (V_cover && P.machines && coversGuards(s)) {
+    vi = {"COVERED: after a pause and all changes, every guarded member holds a lease", 0};
+    return;
+  }
+  if (V_cover && !P.machines) {  // not a bug: shows that the interesting states are reachable
     int w = lastW(s.GL, s.G), hold = 0;
     bool rm = false;
     for (int i = 0; i < s.G; i++) rm |= ekind(s.GL[i]) >= KRM && ekind(s.GL[i]) < KADDV;
@@ -641,11 +789,46 @@ enum {
   A_HEAR,
   A_BACK,
   A_ASK,
-  A_LOOK
+  A_LOOK,
+  A_FLIP,
+  A_GUARD
 };
+
+// What a node does after a pause: it releases its lease (R5.4), and counts no earlier echo.
+static void voidLease(State& t, int n) {
+  Node& a = t.n[n];
+  a.lease = 0;
+  a.le++;  // R5.4; its next answer tells the leader
+  for (int j = 0; j < NN; j++)
+    if (a.role == LEAD && j != n) a.age[j] = P.D;
+  for (int i = 0; i < t.nm && !V_stillecho; i++) {
+    Msg& m = t.m[i];
+    if (m.type == ACK ? m.dst == n : (m.type == AE || m.type == TOK) && m.src == n) m.x = P.D;
+  }
+  resort(t);
+}
+// A device knows nothing of the pauses before the node began to read it.
+static void changeGuard(State& t, int n) {
+  Node& a = t.n[n];
+  int guard = guardOf(t, n);
+  if (!(guard == KERNEL || a.guard == KERNEL ? P.keep : V_devicekeep)) voidLease(t, n);
+  a.guard = guard;
+  a.wit = CALM;
+}
+// Part of every step, so a guard changes before the answer to the entry that changes it can arrive.
+static void followGuards(State& t) {
+  for (int n = 0; n < NN; n++) {
+    Node& a = t.n[n];
+    if (!a.alive) continue;
+    bool late = V_kernellate && a.guard == KERNEL && a.role != LEAD;
+    if (a.guard != guardOf(t, n) && !late) changeGuard(t, n);
+    if (!guarded(a) && !V_blindholds) a.lease = 0;
+  }
+}
 
 template <class CB>
 static void emit(State& t, Lab l, Viol vi, CB& cb) {
+  if (P.machines) followGuards(t);
   if (P.mark || P.note || P.raise || P.back)
     for (int n = 0; n < NN; n++) {
       Node& a = t.n[n];
@@ -672,12 +855,38 @@ static void emit(State& t, Lab l, Viol vi, CB& cb) {
   cb(t, l, vi);
 }
 
+// Pauses the machines in the mask, if they can be. Only a pause that a device shows needs a budget.
+static bool pauseMachines(State& t, int paused) {
+  bool shown = false;
+  for (int n = 0; n < NN; n++) {
+    Node& a = t.n[n];
+    if (V_cover && a.lease) t.saw |= SAW_PAUSE;
+    if (!(paused >> placeOf(t, n).machine & 1) || a.guard != DEVICE || V_stopunseen) continue;
+    shown |= a.wit != PAUSED;
+    a.wit = PAUSED;
+  }
+  if (t.tdev && (paused >> P.at[t.back - 1].machine & 1)) t.tl = 0;
+  t.nStill += shown;
+  auto steady = [&](Place p) { return p.evidence == 's' && (paused >> p.machine & 1); };
+  return t.nStill <= P.still &&
+         (V_notsteady || !(steady(P.to) || std::any_of(P.at, P.at + NN, steady)));
+}
+
+// With machines, `fast` and `paused` are masks of machines.
 template <class CB>
 static void tick(const State& s, int fast, int paused, CB& cb) {  // paused: 1 + a node, or 0
   State t = s;
   Viol vi;
-  auto advance = [&](int n) { return paused == n + 1 ? 0 : (fast >> n & 1) ? 2 : 1; };
-  if (paused) {
+  auto rate = [&](Place p) { return (paused >> p.machine & 1) ? 0 : 1 + (fast >> p.machine & 1); };
+  auto advance = [&](int n) {
+    if (P.machines) return rate(placeOf(s, n));
+    return paused == n + 1 ? 0 : (fast >> n & 1) ? 2 : 1;
+  };
+  if (P.machines) {
+    if (paused && !pauseMachines(t, paused)) return;
+    if (t.back) t.tl = std::max(0, t.tl - rate(P.at[t.back - 1]));
+    if (!t.tl) t.tv = t.tdev = 0;
+  } else if (paused) {
     t.nStill += t.n[paused - 1].wit != PAUSED;
     t.n[paused - 1].wit = PAUSED;
   }
@@ -691,7 +900,8 @@ static void tick(const State& s, int fast, int paused, CB& cb) {  // paused: 1 +
     };
     dec(a.lease);
     dec(a.W);
-    if (t.back == n + 1) dec(t.tl);
+    if (t.back == n + 1 && !P.machines) dec(t.tl);
+    if (a.timer) a.timer = std::max(1, a.timer - d);
     if (!t.tl) t.tv = 0;
     if (a.u) a.u = std::max(1, a.u - d);
     if (P.opt) a.la = a.role == LEAD ? 0 : std::min<int>(W0, a.la + d);
@@ -733,17 +943,7 @@ static void look(const State& s, int n, CB& cb) {
   Node& a = t.n[n];
   bool voids = a.wit == (V_publishfirst ? PUBLISHED : PAUSED);
   a.wit = a.wit != PAUSED ? CALM : voids ? VOIDED : PUBLISHED;
-  if (voids) {
-    a.lease = 0;
-    a.le++;  // R5.4; its next answer tells the leader
-    for (int j = 0; j < NN; j++)
-      if (a.role == LEAD && j != n) a.age[j] = P.D;
-    for (int i = 0; i < t.nm && !V_stillecho; i++) {
-      Msg& m = t.m[i];
-      if (m.type == ACK ? m.dst == n : (m.type == AE || m.type == TOK) && m.src == n) m.x = P.D;
-    }
-    resort(t);
-  }
+  if (voids) voidLease(t, n);
   emit(t, {A_LOOK, (u8)n, voids, 0}, {}, cb);
 }
 
@@ -756,6 +956,7 @@ static void deliver(const State& s, int i, bool keep, CB& cb) {
   Lab l = {A_DELIV, (u8)i, (u8)keep, 0};
   Node& a = t.n[m.dst];
   if (!a.alive) return;
+  if (!m.old) hear(t, m.dst, m.src);
   if (m.type == TOK && (m.term < a.term || a.inst)) {
     if (!keep) emit(t, l, vi, cb);
     return;
@@ -830,6 +1031,7 @@ static void deliver(const State& s, int i, bool keep, CB& cb) {
       r.x = m.x;
       r.le = a.le;
       r.fresh = m.fresh;
+      r.waited = hasWaited(t, m);
       if (t.n[m.src].alive) addMsg(t, r);
       emit(t, l, vi, cb);
       return;
@@ -867,6 +1069,7 @@ static void deliver(const State& s, int i, bool keep, CB& cb) {
     r.x = m.x;
     r.le = a.le;
     r.fresh = m.fresh;
+    r.waited = hasWaited(t, m);
     if (t.n[m.src].alive) addMsg(t, r);
     emit(t, l, vi, cb);
   } else if (m.type == ACK) {
@@ -883,6 +1086,7 @@ static void deliver(const State& s, int i, bool keep, CB& cb) {
       a.ple[m.src] = m.le;
       a.lend[m.src] = 0;
     }  // R5.4: any message with a newer epoch releases
+    if (a.unsure && m.waited) a.waited |= 1 << m.src;
     if (t.rph == 2 && t.rlead == m.dst && m.fresh) t.rfresh |= 1 << m.src;
     leaderWork(t, m.dst, vi);
     emit(t, l, vi, cb);
@@ -930,6 +1134,8 @@ static void newLeader(State& t, int n, int wait, int joined, Viol& vi) {
   if (P.vj) x.joined = joined;
   if (t.back && describesOld(t, x, t.back - 1)) x.joined &= ~(1 << (t.back - 1));
   x.pred = describesOld(t, x, n) && !V_twinleader;
+  x.unsure = mayHaveMoved(t, x, n) && !V_movedwait;
+  if (V_blindnowait && !guarded(x)) x.W = 0;
   if (t.who && t.who != n + 1 && trustsMark(t, x)) x.joined |= 1 << (t.who - 1);
   if (!P.sgf) x.c = late ? 0 : std::min<int>(t.CM, x.len - 1);
   if (!vi.what) leaderWork(t, n, vi);
@@ -949,6 +1155,14 @@ static void notice(const State& s, int i, CB& cb) {
   emit(t, {A_NOTICE, (u8)i, 0, 0}, vi, cb);
 }
 
+// The one-kernel guard assumes that no majority of the voters moves. One node restarts at most.
+static bool mayRestart(const Node& a, int n) {
+  if (!P.to.evidence || V_movedmajority) return true;
+  int vo, me;
+  cfgOf(a.log, a.len, vo, me);
+  return vo != 1 << n;
+}
+
 // Marks, the raise and crash notices at node n. A token that has left may arrive at any time.
 template <class CB>
 static void failover(const State& s, int n, CB& cb) {
@@ -960,10 +1174,12 @@ static void failover(const State& s, int n, CB& cb) {
     t.n[n].sent = 1;
     emit(t, {A_NOTE, (u8)n, t.n[n].rev, 0}, {}, cb);
   }
-  if (P.back && (a.rev || P.back == 2) && !s.back) {
+  if (P.back && (a.rev || P.back == 2) && !s.back && mayRestart(a, n)) {
     State t = s;
     Node& x = t.n[n];
     t.tl = a.role != LEAD ? a.lease : a.c >= a.b ? readyFor(s, n) : 0;
+    if (!calm(a)) t.tl = 0;
+    t.tdev = t.tl && a.guard == DEVICE;
     t.tv = !t.tl ? 0 : a.role == LEAD ? a.len : std::max<int>(a.v, vis(a));
     stepDown(t, n);
     x.rev = x.u = x.lease = x.le = x.v = x.hz = 0;
@@ -972,9 +1188,12 @@ static void failover(const State& s, int n, CB& cb) {
     for (int i = 0; i < t.nm; i++) {
       Msg& m = t.m[i];
       m.old = m.type == GRANT ? m.dst == n : (m.type == ACK || m.type == REL) && m.src == n;
+      if (P.suspend && m.src == n && m.type != GRANT) m.old = 1;
     }
     resort(t);
     t.back = n + 1;
+    x.off = x.wit = 0;
+    if (P.machines) x.guard = guardOf(t, n);
     emit(t, {A_BACK, (u8)n, 0, 0}, {}, cb);
   }
   if (a.role != LEAD) return;
@@ -1004,7 +1223,7 @@ static void failover(const State& s, int n, CB& cb) {
       int vo, me;
       cfgOf(a.log, a.len, vo, me);
       bool leased = f == n ? a.pred && a.W : inS(a, n, f, me);
-      if (!leased || V_twin) append(KDESC, f, &State::nDesc, 2);
+      if ((!leased || V_twin) && mayChange(a)) append(KDESC, f, &State::nDesc, 2);
     }
     bool renamed = s.back == f + 1 && has(a.log, 0, a.len, KDESC) && !V_notename;
     if (f == n || (a.left >> f & 1) || renamed || !(s.n[f].sent || V_resetdead)) continue;
@@ -1017,10 +1236,31 @@ static void failover(const State& s, int n, CB& cb) {
   }
 }
 
+// A device that stops or starts being a guard, and the late end of a guard in v=kernellate.
+template <class CB>
+static void guardSteps(const State& s, int n, CB& cb) {
+  char evidence = placeOf(s, n).evidence;
+  if (s.nFlip < P.flip && (evidence == 'd' || evidence == 'p')) {
+    State t = s;
+    t.nFlip++;
+    t.n[n].off ^= 1;
+    emit(t, {A_FLIP, (u8)n, t.n[n].off, 0}, {}, cb);
+  }
+  if (V_kernellate && s.n[n].guard != guardOf(s, n)) {
+    State t = s;
+    changeGuard(t, n);
+    emit(t, {A_GUARD, (u8)n, 0, 0}, {}, cb);
+  }
+}
+
 template <class CB>
 static void succ(const State& s, CB cb) {
   // ticks
-  for (int p = 0; p <= NN && (!P.tickmax || s.ticks < P.tickmax); p++) {
+  if (P.machines && (!P.tickmax || s.ticks < P.tickmax))
+    for (int paused = 0; paused < 1 << P.machines; paused++)
+      for (int fast = 0; fast < (P.skew ? 1 << P.machines : 1); fast++)
+        if (!(fast & paused)) tick(s, fast, paused, cb);
+  for (int p = 0; p <= NN && !P.machines && (!P.tickmax || s.ticks < P.tickmax); p++) {
     if (p && !(s.n[p - 1].alive && (s.n[p - 1].wit == PAUSED || s.nStill < P.still))) continue;
     if (!P.skew)
       tick(s, 0, p, cb);
@@ -1052,6 +1292,7 @@ static void succ(const State& s, CB cb) {
     if (!a.alive) continue;
     if (P.mark || P.note || P.raise || P.back) failover(s, n, cb);
     if (a.wit != CALM) look(s, n, cb);
+    if (P.machines) guardSteps(s, n, cb);
     // The leader of n's current term is in that term or a later one. n may ask any such node.
     if (P.pair && !s.rph && a.role != LEAD && lastW(s.GL, s.G))
       for (int f = 0; f < NN; f++)
@@ -1079,6 +1320,7 @@ static void succ(const State& s, CB cb) {
         emit(t, {A_WRITE, (u8)n, 0, 0}, vi, cb);
       }
       bool cfgok = (lastCfg(a) <= a.c && a.c >= a.b) || (V_earlycfg && lastCfg(a) <= a.c);
+      cfgok &= mayChange(a);
       if (s.nRm < P.rm && a.len < P.lmax && cfgok)
         for (int f = 0; f < NN; f++)
           if (f != n && (me >> f & 1) && (V_rmnowait || !inS(a, n, f, me))) {
@@ -1101,6 +1343,7 @@ static void succ(const State& s, CB cb) {
             for (int k = 0; k < 2; k++) {
               if (k == 1 && (me >> f & 1))
                 continue;  // k=0: add or promote as voter; k=1: add as standby
+              if (k == 0 && P.machines && !mayPromote(a, f, me)) continue;
               State t = s;
               Viol vi;
               Node& x = t.n[n];
@@ -1172,6 +1415,7 @@ static void succ(const State& s, CB cb) {
           int most = V_unbounded ? P.D : V_shortunbounded && E ? std::max(E, P.D - 1) : E;
           bool may = bar && (a.joined >> f & 1) && (a.lm[f] >= a.sg || V_regrant) &&
                      ((cme >> f & 1) || V_uncommittedcfg) && (calm(a) || V_stillgrant);
+          if (P.machines) may &= (guarded(a) || V_blindgrant) && (!marked(s, n) || V_movedgrant);
           for (int e = most; may && e > 0 && (P.part || e == most); e--) {
             int d = V_drift || e >= INF ? e : (V_shortlend ? most : e) / EPSN;
             if (d > 0 && (V_grantold || V_nodrop ||
@@ -1324,8 +1568,10 @@ static void succ(const State& s, CB cb) {
           if (q >> o & 1) {
             if (P.opt && !V_optself) {
               int la = s.n[o].role == LEAD ? 0 : s.n[o].la;
-              w = std::max(w, waitAfter(la));
+              w = std::max(w, waitAfter(believedQuiet(s, n, o, la)));
             }
+            hear(t, n, o);
+            hear(t, o, n);
             bump(t, o, tm);
           }
         bump(t, n, tm);
@@ -1348,7 +1594,10 @@ static void succ(const State& s, CB cb) {
           t.n[w].voted = n + 1;
           t.n[n].votes |= 1 << w;
           if (P.vj) t.n[n].joined |= 1 << w;
-          if (P.opt && !V_optself) t.n[n].W = std::max<int>(t.n[n].W, waitAfter(t.n[w].la));
+          int quiet = believedQuiet(s, n, w, t.n[w].la);
+          if (P.opt && !V_optself) t.n[n].W = std::max<int>(t.n[n].W, waitAfter(quiet));
+          hear(t, n, w);
+          hear(t, w, n);
           emit(t, {A_VOTE, (u8)w, (u8)n, 0}, {}, cb);
         }
         if (o.term < a.term) {
@@ -1431,6 +1680,14 @@ static void succ(const State& s, CB cb) {
               emit(t, {A_READ, (u8)f, 1, (u8)n}, {}, cb);
           }
       }
+      if (V_blindanswer && a.role == LEAD && !guarded(a) && leaseL(a, n) > 0 && a.c >= a.b) {
+        State t = s;
+        t.rph = 3;
+        t.rnode = n;
+        t.rneed = need;
+        t.rtgt = std::max(a.sg, a.b);
+        emit(t, {A_READ, (u8)n, 1, (u8)n}, {}, cb);
+      }
       if (a.role == LEAD)  // fallback, confirmed by a quorum round
         for (int f = 0; f < NN; f++)
           if (s.n[f].alive) {
@@ -1453,6 +1710,7 @@ static void succ(const State& s, CB cb) {
       t.rnode = f;
       t.rneed = nd;
       t.rtgt = tg;
+      if (V_cover && !guarded(a)) t.saw |= SAW_ROUND;
       emit(t, {A_QDONE, (u8)f, (u8)n, 0}, {}, cb);
     }
   }
@@ -1480,6 +1738,7 @@ static void permute(const State& s, const u8* p, State& t) {
     x.votes = pmask(x.votes, p);
     x.joined = pmask(x.joined, p);
     if (x.left) x.left = pmask(x.left, p);
+    if (x.waited) x.waited = pmask(x.waited, p);
     for (int j = 0; j < NN; j++) {
       x.match[p[j]] = s.n[i].match[j];
       x.lm[p[j]] = s.n[i].lm[j];
@@ -1589,7 +1848,7 @@ static u64 fingerprint(const State& s) {
     }
     for (int i = 0; i + 1 < NN; i++)
       if (by[i] > by[i + 1] && (P.voters >> i & 1) == (P.voters >> (i + 1) & 1) &&
-          (P.standby >> i & 1) == (P.standby >> (i + 1) & 1)) {
+          (P.standby >> i & 1) == (P.standby >> (i + 1) & 1) && P.kind[i] == P.kind[i + 1]) {
         ok = false;
         break;
       }
@@ -1648,6 +1907,12 @@ static std::string labStr(const State& s, Lab l) {
   switch (l.a) {
     case A_TICK: {
       std::string f;
+      for (int i = 0; i < P.machines; i++)
+        f += std::string(i ? ", " : "") + char('A' + i) +
+             ((l.c >> i & 1)   ? " is paused"
+              : (l.b >> i & 1) ? " +2"
+                               : " +1");
+      if (P.machines) return "tick: " + f;
       for (int i = 0; i < NN; i++) f += P.skew ? ((l.b >> i & 1) ? "2" : "1") : "";
       if (l.c) f += " (the clock of n" + std::to_string(l.c - 1) + " stands still)";
       return "tick " + f;
@@ -1741,12 +2006,19 @@ static std::string labStr(const State& s, Lab l) {
       break;
     case A_BACK:
       snprintf(b, 256, "n%d restarts under its id", l.b);
+      if (P.to.evidence) return b + std::string(" on machine ") + char('A' + P.to.machine);
       break;
     case A_ASK:
       snprintf(b, 256, "read starts at n%d, which asks n%d", l.b, l.c);
       break;
     case A_LOOK:
       snprintf(b, 256, l.c ? "n%d voids its lease and echoes" : "n%d publishes what it saw", l.b);
+      break;
+    case A_FLIP:
+      snprintf(b, 256, "n%d's device %s being a guard", l.b, l.c ? "stops" : "starts");
+      break;
+    case A_GUARD:
+      snprintf(b, 256, "n%d ends its one-kernel guard", l.b);
       break;
     default:
       snprintf(b, 256, "?");
@@ -1769,6 +2041,9 @@ static void dump(const State& s) {
     if (marked(s, n)) printf(" MARKED");
     if (a.rev) printf(" REVOKED");
     if (!calm(a)) printf(" NOT CALM");
+    static const char* const guardNames[] = {"steady", "device", "kernel", "none"};
+    if (P.machines) printf(" on=%c guard=%s", 'A' + placeOf(s, n).machine, guardNames[a.guard]);
+    if (a.unsure) printf(" WAITS FOR A MAJORITY'S CLOCKS");
     if (a.inst) printf(" INSTALLING 1..%d of t%d", a.inst, a.it);
     if (P.two && a.role == LEAD) printf(" published=%d", a.psg);
     if (a.role == LEAD) {
@@ -1835,7 +2110,36 @@ static State init() {
     }
   if (!P.det)
     for (int n = 0; n < NN; n++) s.n[n].voted = 0;
+  for (int n = 0; n < NN && P.machines; n++) s.n[n].guard = guardOf(s, n);
   return s;
+}
+
+// Reads `count` places such as "Ad,A-,Bs", or exits.
+static void readPlaces(const std::string& text, Place* places, int count) {
+  bool ok = (int)text.size() == 3 * count - 1;
+  for (int i = 0; ok && i < count; i++) {
+    Place& p = places[i] = {text[3 * i] - 'A', text[3 * i + 1]};
+    ok = p.machine >= 0 && p.machine <= NN && strchr("spd-", p.evidence) &&
+         (i == 0 || text[3 * i - 1] == ',');
+    P.machines = std::max(P.machines, p.machine + 1);
+  }
+  if (ok) return;
+  fprintf(stderr, "%s: expected %d of a machine (A, B, ...) and s, p, d or -\n", text.c_str(),
+          count);
+  exit(2);
+}
+// Two nodes with the same evidence are symmetric if they share a machine, or each has its own.
+static void sortIntoKinds() {
+  for (int n = 0; n < NN; n++) {
+    auto shares = [&](Place p) { return p.evidence && p.machine == P.at[n].machine; };
+    bool alone = std::count_if(P.at, P.at + NN, shares) == 1 && !shares(P.to);
+    P.kind[n] = P.at[n].evidence + 256 * (alone ? 0 : 1 + P.at[n].machine);
+  }
+}
+static bool keepsKinds(const u8* p) {
+  for (int n = 0; n < NN; n++)
+    if (P.kind[p[n]] != P.kind[n]) return false;
+  return true;
 }
 
 // ---- search: parallel BFS ----
@@ -2013,6 +2317,16 @@ int main(int argc, char** argv) {
       P.pair = x;
     else if (k == "still")
       P.still = x;
+    else if (k == "at")
+      readPlaces(v, P.at, NN);
+    else if (k == "to")
+      readPlaces(v, &P.to, 1);
+    else if (k == "flip")
+      P.flip = x;
+    else if (k == "keep")
+      P.keep = x;
+    else if (k == "suspend")
+      P.suspend = x;
     else if (k == "v")
       setVariant(v);
     else if (k == "sec")
@@ -2039,7 +2353,13 @@ int main(int argc, char** argv) {
     fprintf(stderr, "bounds: K<=%d lmax<=%d T<=7\n", KM, LM);
     return 2;
   }
-  if (P.still && (P.rec || P.back)) {
+  if (P.machines && (!P.at[0].evidence || P.rec)) {
+    fprintf(stderr, "to needs at, and at excludes rec: complete_until can claim a pause\n");
+    return 2;
+  }
+  if (P.machines) sortIntoKinds();
+  if (P.machines && (P.add || P.rm)) P.sgf = 1;  // a guard depends on the committed configuration
+  if (P.still && !P.machines && (P.rec || P.back)) {
     fprintf(stderr, "still: complete_until can claim a pause, and a predecessor has no witness\n");
     return 2;
   }
@@ -2051,7 +2371,8 @@ int main(int argc, char** argv) {
   std::array<u8, NN> p;
   for (int i = 0; i < NN; i++) p[i] = i;
   do {
-    if (pmask(P.voters, p.data()) == P.voters && pmask(P.standby, p.data()) == P.standby)
+    if (pmask(P.voters, p.data()) == P.voters && pmask(P.standby, p.data()) == P.standby &&
+        keepsKinds(p.data()))
       perms.push_back(p);
   } while (std::next_permutation(p.begin(), p.end()));
 
@@ -2101,11 +2422,11 @@ int main(int argc, char** argv) {
             }
             if (nx.empty()) break;
             // bias: sub-sample by class so that ticks and elections do not starve the rest
-            static const int wt[] = {6, 8,  6, 6, 10, 24, 2,  2,  6,  1,  12, 1, 10, 8, 4, 4,
-                                     4, 12, 6, 4, 4,  6,  10, 10, 12, 12, 6,  2, 6,  4, 1, 6};
+            static const int wt[] = {6,  8, 6, 6, 10, 24, 2,  2,  6,  1, 12, 1, 10, 8, 4, 4, 4,
+                                     12, 6, 4, 4, 6,  10, 10, 12, 12, 6, 2,  6, 4,  1, 6, 2, 6};
             double tot = 0;
             static thread_local double cw[4096];
-            int cls[32] = {0};
+            int cls[A_GUARD + 1] = {0};
             for (auto& x : nx) cls[x.second.a]++;
             int m = std::min<size_t>(nx.size(), 4096);
             for (int i = 0; i < m; i++) {
