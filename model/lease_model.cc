@@ -120,7 +120,7 @@ static bool V_stillread, V_stillready, V_stillgrant, V_publishfirst, V_stillecho
 static bool V_blindholds, V_blindready, V_blindanswer, V_blindgrant, V_blindnowait, V_notsteady,
     V_stopunseen, V_devicekeep, V_clone, V_kernellatest, V_kernelcommit, V_kernellate,
     V_promoteearly, V_promoteguarded, V_movedwait, V_movedquiet, V_movedlogged, V_movedchange,
-    V_movedgrant, V_movedmajority;
+    V_movedgrant, V_movedmajority, V_addvoter;
 static int W0, EPSN;  // EPSN = 1+eps
 // R4.3: the wait that is left after a voter's silence.
 static int waitAfter(int quiet) {
@@ -182,6 +182,7 @@ static void setVariant(const std::string& s) {
   X(movedchange);
   X(movedgrant);
   X(movedmajority);
+  X(addvoter);
   X(nowait)
   X(unbounded)
   X(applycommit)
@@ -204,8 +205,9 @@ enum { FOL, CAND, LEAD };
 enum { CALM, PAUSED, VOIDED, PUBLISHED };
 // What guards a node. Without machines, every node is STEADY, and has a witness as well.
 enum { STEADY, DEVICE, KERNEL, UNGUARDED };
-// What v=cover has seen: a pause while a member held a lease, and an unguarded leader's round.
-enum { SAW_PAUSE = 1, SAW_ROUND = 2 };
+// What v=cover has seen: a pause while a member held a lease, an unguarded leader's round, and the
+// end of a resumed leader's wait for the clocks of a majority.
+enum { SAW_PAUSE = 1, SAW_ROUND = 2, SAW_WAIT = 4 };
 enum {
   KW = 0,
   KB = 1,
@@ -425,7 +427,7 @@ static bool mayChange(const Node& a) {
 }
 // A new member starts as a standby, and gets a vote once the entry that added it is stable.
 static bool mayPromote(const Node& a, int f, int members) {
-  if (!(members >> f & 1)) return false;
+  if (!(members >> f & 1)) return V_addvoter;
   if (V_promoteearly || (V_promoteguarded && guarded(a))) return true;
   return !has(a.log, a.sg, a.len, KADDS + f);
 }
@@ -517,7 +519,10 @@ static void seen(State& s, int n, Viol& vi) {
 }
 static void leaderWork(State& s, int n, Viol& vi) {
   Node& a = s.n[n];
-  if (a.unsure) endMovedWait(a, n);
+  if (a.unsure) {
+    endMovedWait(a, n);
+    if (V_cover && !a.unsure) s.saw |= SAW_WAIT;
+  }
   updCommit(a, n);
   s.CM = std::max(s.CM, a.c);
   if (!P.lazy) a.sg = stableTarget(a, n);
@@ -625,11 +630,15 @@ static bool prefixOf(const State& s, const Node& a, int upto) {
     if (i >= upto || a.log[i] != s.GL[i]) return false;
   return true;
 }
-// v=cover with machines: every budget is spent, the last term's whole log is visible, and every
-// guarded member reads from its own memory. On the way, a machine was paused during a lease.
+// v=cover with machines: the budgets below are spent, the last term's whole log is visible, and
+// every guarded member reads from its own memory. On the way, a machine was paused during a lease.
+// If one of several voters can restart, it was elected and finished its wait.
 static bool coversGuards(const State& s) {
-  if (s.saw != (SAW_PAUSE | (P.reads ? SAW_ROUND : 0)) || s.nW < P.Wr || s.nAdd < P.add ||
-      s.nRm < P.rm || s.nFlip < P.flip || (P.back && !has(s.GL, 0, s.G, KDESC)))
+  bool voterRestarts = P.back && pop(P.voters) > 1;
+  int goal = SAW_PAUSE | (P.reads ? SAW_ROUND : 0) | (voterRestarts ? SAW_WAIT : 0);
+  if ((s.saw & goal) != goal || s.nW < P.Wr || s.nAdd < P.add || s.nRm < P.rm || s.nFlip < P.flip ||
+      s.nStill < P.still || s.nSnap < P.snap || s.nMark < P.mark ||
+      (P.back && !has(s.GL, 0, s.G, KDESC)))
     return false;
   int vo, me, changes = 0;
   cfgOf(s.GL, s.G, vo, me);
