@@ -87,7 +87,7 @@ run_kept_seeds() {
 step_seeds() {
   if build_preset release ram-sim; then
     $is_core || run_kept_seeds
-    if [[ $mode == quick ]]; then run_seed_modes 0 7; else run_seed_modes 0 20; fi
+    if [[ $mode == quick ]]; then run_seed_modes 0 7; else run_seed_modes 0 10; fi
   fi
   end
 }
@@ -106,7 +106,7 @@ step_more() {
   if build_preset release all ram_nif; then
     run_process_tests -L more -LE 'long|cost'
     run_kept_seeds
-    run_seed_modes 20 50
+    run_seed_modes 10 50
   fi
   end
 }
