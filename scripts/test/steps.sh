@@ -69,14 +69,15 @@ seed_modes=(
   '15 --from 20001 --shards --disks'
 )
 
-# Runs a part of the seeds of each mode: from $1 % of them to $2 %.
+# Runs a part of the seeds of each mode: from $1 % of them to $2 %. Both round up, so that a part
+# from 0 has a seed of every mode.
 run_seed_modes() {
-  local seeds count first flags
+  local seeds count first flags from to
   for seeds in "${seed_modes[@]}"; do
     read -r count _ first flags <<<"$seeds"
+    from=$(((count * $1 + 99) / 100)) to=$(((count * $2 + 99) / 100))
     # shellcheck disable=SC2086
-    run_seeds build/release --from $((first + count * $1 / 100)) $flags \
-      --count $((count * $2 / 100 - count * $1 / 100))
+    run_seeds build/release --from $((first + from)) $flags --count $((to - from))
   done
 }
 
