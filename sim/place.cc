@@ -93,7 +93,9 @@ void Place::live() {
   if (injected::bug("keepid") && disk_.files().empty()) drawn = number() + 1;
   process_ = std::make_unique<Process>(NodeId(drawn == 0 ? 1 : drawn), random_.next());
   process_->gate.set_hash_bits(swarm_.gate_hash_bits);
-  process_->gate.witness().attach(clock_device_.devices(swarm_.clock_device));
+  process_->gate.witness().attach(swarm_.unguarded.contains(setup_.number)
+                                      ? lease::PauseDevices{}
+                                      : clock_device_.devices(swarm_.clock_device));
   process_->transport = std::make_unique<SimTransport>(network_, setup_.number, process_->id);
   process_->owners =
       std::make_shared<owners::Owners>([this] { return clock_.now(); }, [this] { end_owners(); });
@@ -111,7 +113,6 @@ void Place::live() {
                             .memory_bytes_max = swarm_.memory_bytes_max,
                             .when_full = swarm_.when_full,
                             .non_voting = swarm_.non_voting.contains(setup_.number),
-                            .declines_leases = swarm_.declining_leases.contains(setup_.number),
                             .seed = random_.next(),
                             .hash_seed = random_.next(),
                             .owners = process_->owners,

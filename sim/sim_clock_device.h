@@ -17,9 +17,14 @@ class SimClockDevice final : private lease::HostClock {
   SimClockDevice(const World& world, const SimClock& guest) : world_(world), guest_(guest) {}
 
   lease::PauseDevices devices(ClockDevice kind) const {
-    if (kind == ClockDevice::kMarker) return {.marker = &marker_, .description = "marker"};
-    if (kind == ClockDevice::kHostClock) return {.host_clock = this, .description = "host clock"};
-    return {};
+    using lease::Evidence;
+    if (kind == ClockDevice::kMarker) {
+      return {.marker = &marker_, .evidence = Evidence::kNamed, .description = "marker"};
+    }
+    if (kind == ClockDevice::kHostClock) {
+      return {.host_clock = this, .evidence = Evidence::kNamed, .description = "host clock"};
+    }
+    return {.evidence = Evidence::kSteady, .description = "none"};
   }
   void change_marker() { ++marker_; }
 

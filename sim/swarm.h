@@ -55,7 +55,7 @@ struct Swarm {
   size_t joiners = 0;
   uint64_t gate_hash_bits = UINT64_MAX;  // ReadGate::set_hash_bits()
   std::set<size_t> non_voting;           // places
-  std::set<size_t> declining_leases;     // places
+  std::set<size_t> unguarded;            // places
   std::set<size_t> no_read_lease;        // places
   std::set<size_t> avoid_leading;        // places
   std::set<size_t> far;                  // places, which are near each other

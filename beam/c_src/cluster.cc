@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "api/server_port.h"
+#include "base/lease_reason.h"
 #include "base/memory_room.h"
 #include "beam/c_src/instance.h"
 #include "beam/c_src/nifs.h"
@@ -105,7 +106,7 @@ void count_serving_as_joined(NodeStatus& node) {
   const bool keeps_up =
       node.role == NodeRole::kStandby && node.commit <= node.applied + kUsualLagMax;
   const bool serves = node.lease || (node.lease_reason == NoLease::kOff && node.waits_for_disk) ||
-                      (node.lease_reason == NoLease::kNotAsked && keeps_up);
+                      (reads_through_leader(node) && keeps_up);
   if (node.state != NodeState::kJoining || !serves) return;
   node.state = NodeState::kOk;
   std::erase_if(node.reasons,

@@ -691,7 +691,7 @@ bad_settings_stop_the_start(_) ->
        {[Join, {clock_device, "/no/such/clock"}], "cannot open \"/no/such/clock\""},
        {[{join, ["no port"]}], "join"}]),
     ok = restart_with([Join, {clock_device, none}]),
-    ?assertMatch(#{clock_guard := <<"none">>, clock_stalls := 0}, ram:status()),
+    ?assertMatch(#{clock_guard := <<"none", _/binary>>, clock_stalls := 0}, ram:status()),
     ok = restart_with([Join]),
     ?assertError(badarg, ram:register_name(needs_distribution, self())).
 

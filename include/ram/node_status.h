@@ -31,7 +31,7 @@ RAM_EXPORT std::string_view role_name(NodeRole role);
 enum class NoLease : uint8_t {
   kHolds,       // it does
   kOff,         // the cluster was founded without leases
-  kClock,       // its clock misbehaved (docs/concepts/consistency.md)
+  kClock,       // it cannot rely on its clock; see clock_distrusted and clock_guard
   kJoining,     // it is no member yet
   kInstalling,  // it is taking over a state
   kNoLeader,
@@ -40,13 +40,13 @@ enum class NoLease : uint8_t {
   kNotGranted,  // it is for the leader to grant one, which knows why it does not
   // What a leader knows of another:
   kSilent,  // it has not been heard of late
-  // It wants none: it is installing, its clock misbehaved, or it has NodeOptions::no_read_lease. In
-  // that last case, the node gives this reason for itself too.
+  // It wants none: it is installing, cannot rely on its clock, or has NodeOptions::no_read_lease.
+  // In that last case, the node gives this reason for itself too.
   kNotAsked,
-  kLeaderHasNone,
-  kLags,         // it takes too long for what is written
-  kReadmission,  // it lagged, and has to wait (Member::readmit_ms)
-  kBehind,       // it lacks entries that others show already
+  kLeaderHasNone,  // a member gives this reason too, if its leader cannot rely on its clock
+  kLags,           // it takes too long for what is written
+  kReadmission,    // it lagged, and has to wait (Member::readmit_ms)
+  kBehind,         // it lacks entries that others show already
 };
 // "" "off" "clock" "joining" "installing" "no-leader" "not-ready" "no-majority" "not-granted"
 // "silent" "not-asked" "leader-has-none" "lags" "readmission" "behind"
@@ -299,7 +299,9 @@ struct NodeStatus {
   // This node's clock has misbehaved. Until the node restarts, it has no read lease, and it refuses
   // ephemeral keys and locks.
   bool clock_distrusted = false;
-  // What shows this node a pause of its virtual machine (NodeOptions::clock_device), in one line.
+  // In one line: the device that shows this node a pause of its machine
+  // (NodeOptions::clock_device), or why it needs none. If its reads ask the leader for lack of one,
+  // this gives the cure.
   std::string clock_guard;
   // How often this node has found that the clock of another member stood still.
   uint64_t clock_stalls = 0;

@@ -215,10 +215,10 @@ struct NodeOptions {
   // bootstrap another. Empty: only `join` is asked.
   std::string check_before_bootstrap = {};
 
-  // The hypervisor's device that shows a pause of this virtual machine, which its clock can miss
-  // (docs/concepts/consistency.md). "auto" takes /dev/vmclock0 if it opens, and "none" takes
-  // nothing. A path adds a host's clock, such as /dev/ptp_kvm, which makes local reads slower; the
-  // node does not start without it.
+  // A virtual machine's clock can miss a pause, so reads are local only if a device would show one
+  // (docs/operating/virtual-machines.md). "auto" looks for such a device; without it, reads ask the
+  // leader. "none" says that this machine is never paused. A path, such as /dev/ptp_kvm, names the
+  // device, and the node does not start without it.
   std::string clock_device = "auto";
 };
 

@@ -163,7 +163,8 @@ bool device_of_the_leader_flaps(Script& s) {
   };
   s.expect(s.pass_until(flap_until_replaced, 5s), "it does not hand over");
   s.expect(old.status().lease_reason == NoLease::kClock, "its status does not name the clock");
-  s.expect(s.pass_until([&] { return Script::has_lease(old); }), "it does not recover");
+  s.expect(!s.pass_until([&] { return Script::has_lease(old); }, 50s), "it recovers too soon");
+  s.expect(s.pass_until([&] { return Script::has_lease(old); }, 15s), "it does not recover");
   return true;
 }
 

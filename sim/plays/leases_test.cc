@@ -233,7 +233,7 @@ TEST(Leases, ALeaseThatEndsWhenNobodySaysAnything) {
 
 Swarm with_declining_joiner() {
   Swarm swarm = Script::swarm(2, 1);
-  swarm.declining_leases = {2};
+  swarm.unguarded = {2};
   return swarm;
 }
 

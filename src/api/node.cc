@@ -92,7 +92,8 @@ Status Node::Inside::may_block() const {
   if (Status here = is_here(); !here.ok()) return here;
   if (!runtime->on_own_thread()) return {};
   return Status::invalid(
-      "a blocking call from a callback, which would wait for itself; use the callback form");
+      "a blocking call from a callback, which would wait for itself; use the callback form, also "
+      "for reads, because they wait whenever this node holds no read lease");
 }
 
 Result<BatchResult> Node::Inside::commit(Batch batch, Instant deadline) {

@@ -167,6 +167,8 @@ class Replica {
   bool is_syncing(NodeId member) const;
   const Configuration& latest() const { return latest_; }        // newest in the log
   const Configuration& committed() const { return committed_; }  // newest committed
+  // Rises whenever one of those two may have changed.
+  uint64_t configuration_changes() const { return configuration_changes_; }
   LogIndex committed_configuration_index() const { return engine_.committed_change(); }
   // Who the members were when `index` was the last entry, and since when. Nothing: it is not known,
   // as they have changed more than once since.
@@ -265,6 +267,7 @@ class Replica {
   std::optional<Installing> installing_;
   std::deque<LogIndex> changes_;  // kChange entries of the log above the commit index
   Configuration latest_, committed_;
+  uint64_t configuration_changes_ = 0;
   std::optional<Members> before_last_change_;  // what was committed, as far as it was here
   bool configuration_moved_ = false;           // those two are to be read anew
 

@@ -190,6 +190,7 @@ void Replica::take(EngineStep& step, std::span<LogEntry> given, LogIndex stored)
   if (std::exchange(configuration_moved_, false)) {
     latest_ = engine_.latest_configuration();
     committed_ = engine_.committed_configuration();
+    ++configuration_changes_;
     flow_limits_.receivers = std::max<size_t>(latest_.servers.size(), 2) - 1;
     std::erase_if(flows_, [&](const auto& flow) { return latest_.find(flow.first) == nullptr; });
   }

@@ -31,7 +31,7 @@ const counted = (count, noun) => `${amount(count)} ${noun}${count === 1 ? '' : '
 // Why a node holds no lease, and so asks the leader before it answers a read.
 const kNoLease = {
   'off': 'leases are off',
-  'clock': 'its clock misbehaves',
+  'clock': 'it cannot rely on its clock',
   'joining': 'it is joining',
   'installing': 'it is receiving a snapshot',
   'no-leader': 'there is no leader',

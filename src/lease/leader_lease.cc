@@ -28,6 +28,7 @@ void LeaderLease::begin(Instant wait_end, std::span<const NodeId> entered) {
   wait_end_ = wait_end;
   marked_.clear();
   has_predecessor_ = false;
+  majority_wait_.reset();
   retiring_ = NodeId();
   ready_until_ = kNoLease;
   floor_ = LogIndex();
@@ -115,13 +116,19 @@ void LeaderLease::release(NodeId member) {
   if (std::exchange(state.epoch, kLastEpoch) != kLastEpoch) state.lend = Instant::min();
 }
 
+void LeaderLease::wait_for_predecessor() {
+  has_predecessor_ = true;
+  if (times_.on) majority_wait_.emplace(long_times_.stretched(long_times_.lease));
+}
+
 void LeaderLease::on_switch(NodeId member) {
   const auto found = members_.find(member);
   if (found != members_.end()) found->second.unanswered = false;
 }
 
 bool LeaderLease::may_replace(Instant now, NodeId member) const {
-  return member == self_ ? !has_predecessor_ || now >= wait_end_ : !counts(now, member);
+  if (member != self_) return !counts(now, member);
+  return !has_predecessor_ || (now >= wait_end_ && !majority_wait_);
 }
 
 // The new incarnation has its own clock, verified index and release counter, and no lease yet.
@@ -217,7 +224,7 @@ LogIndex LeaderLease::turn(Instant now, LogIndex commit, LogIndex barrier, LogIn
     return std::max(stable, commit);
   }
   const bool committed = barrier && commit >= barrier;
-  ready_until_ = committed && clock_trusted_ && !times_.declined ? quorum_end(now) : kNoLease;
+  ready_until_ = committed && clock_trusted_ && is_guarded_ ? quorum_end(now) : kNoLease;
   if (samples_.empty() || now - samples_.back().at >= times_.sample_gap) {
     if (samples_.size() == kSamples) samples_.erase(samples_.begin());
     samples_.push_back({now, commit});
@@ -249,6 +256,7 @@ LogIndex LeaderLease::turn(Instant now, LogIndex commit, LogIndex barrier, LogIn
       waiting_for_ = member;
     }
   }
+  if (majority_wait_ && majority_wait_->is_over(membership_.voters, self_)) majority_wait_.reset();
   if (!may_replace(now, self_)) index = LogIndex();
   stable = std::max(stable, index);
   blocked_ = stable < commit;

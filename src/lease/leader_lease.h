@@ -19,6 +19,7 @@
 #include "base/ids.h"
 #include "lease/follower_lease.h"
 #include "lease/grant_length.h"
+#include "lease/majority_wait.h"
 #include "lease/times.h"
 
 namespace ram::lease {
@@ -52,6 +53,9 @@ class LeaderLease {
   void grant_short_leases(bool is_short) {
     times_ = is_short ? long_times_.shortened() : long_times_;
   }
+  // An unguarded leader neither holds nor grants a lease. It still waits for those of earlier
+  // leaders: on a clock that may stand still, a wait only takes longer.
+  void set_guarded(bool is_guarded) { is_guarded_ = is_guarded; }
   // Requires, before turn(): told of the configuration of now.
   void set_membership(Membership membership);
   // Removal of `member` is wanted, or of nobody: no more grants to it (R7).
@@ -78,8 +82,13 @@ class LeaderLease {
   // The described incarnation of `member` has crashed: this is its last release (R5.4, R5.8).
   void release(NodeId member);
 
-  // Requires: begin(). An earlier incarnation of this node may hold a lease (R12.3).
-  void wait_for_predecessor() { has_predecessor_ = true; }
+  // Requires: begin(). An earlier incarnation of this node may hold a lease (R12.3), and this one
+  // may run on another machine (R12.5).
+  void wait_for_predecessor();
+  // `time` is the clock of `incarnation` in an answer of our term.
+  void on_clock(NodeId member, NodeId incarnation, Instant time) {
+    if (majority_wait_) majority_wait_->hear(member, incarnation, time);
+  }
   // Messages for `member` go to another incarnation now, so its latest message earns no grant.
   void on_switch(NodeId member);
   // True once the described incarnation of `member`, which may be this node, has no lease (R12.4).
@@ -168,7 +177,9 @@ class LeaderLease {
   Instant sound_since_ = Instant::min();  // what our clock showed before says nothing
   NodeId retiring_;
   bool clock_trusted_ = true;
+  bool is_guarded_ = true;
   bool has_predecessor_ = false;
+  std::optional<MajorityWait> majority_wait_;  // while it lasts
 
   // As of the latest turn.
   Instant now_{};

@@ -23,8 +23,19 @@ uint64_t marker_of(const PauseDevices& devices) {
 
 void PauseWitness::attach(PauseDevices devices) {
   devices_ = std::move(devices);
-  has_device_ = devices_.marker != nullptr || devices_.host_clock != nullptr;
-  publish(marker_of(devices_), sample());
+  adopt(guard(/*is_one_kernel=*/false));
+  publish(marker_of(devices_), sample(), Duration());
+}
+
+Guard PauseWitness::guard(bool is_one_kernel) const {
+  const Evidence evidence = is_unreliable_ ? Evidence::kNone : devices_.evidence;
+  if (evidence == Evidence::kSteady) return Guard::kSteady;
+  if (is_one_kernel && evidence != Evidence::kNamed) return Guard::kOneKernel;
+  return evidence == Evidence::kNone ? Guard::kNone : Guard::kDevice;
+}
+
+void PauseWitness::adopt(Guard guard) {
+  is_watching_.store(guard == Guard::kDevice && has_device(), std::memory_order_relaxed);
 }
 
 std::optional<PauseWitness::Sample> PauseWitness::sample() const {
@@ -46,38 +57,64 @@ bool PauseWitness::is_near(const Sample& seen, const Sample& current) const {
   return std::chrono::abs(current.offset - seen.offset) <= kPauseMin + slew;
 }
 
-bool PauseWitness::host_clock_agrees() const {
-  if (devices_.host_clock == nullptr) return true;
-  const std::optional<Sample> current = sample();
-  // acquire: pairs with publish(). The time may be of a later look, which only allows less slew.
-  const Duration offset = seen_offset_.load(std::memory_order_acquire);
-  const Duration at = seen_at_.load(std::memory_order_relaxed);
-  return current && offset != kNoOffset && is_near({offset, at}, *current);
+std::unique_lock<std::mutex> PauseWitness::take_fresh_sample() const {
+  // A reading that is under way may be from before a pause that the caller has come after.
+  const uint64_t begun_before = samples_begun_.load();
+  std::unique_lock lock(host_mutex_);
+  if (samples_begun_.load() == begun_before) {
+    ++samples_begun_;
+    latest_ = sample();
+  }
+  return lock;
 }
 
-void PauseWitness::look(FunctionRef<void(const Pause&)> void_leases) {
-  if (!has_device_) return;
+bool PauseWitness::host_clock_agrees() const {
+  if (devices_.host_clock == nullptr) return true;
+  const std::unique_lock lock = take_fresh_sample();
+  return latest_ && seen_ && is_near(*seen_, *latest_);
+}
+
+Duration PauseWitness::missed_until_now() const {
+  const std::unique_lock lock = is_watching() ? take_fresh_sample() : std::unique_lock(host_mutex_);
+  if (!is_watching() || !latest_ || !seen_ || is_near(*seen_, *latest_)) return missed_;
+  return missed_ + std::max(latest_->offset - seen_->offset, Duration::zero());
+}
+
+void PauseWitness::look(Instant now, FunctionRef<void(const Pause&)> void_leases) {
+  if (!has_device()) return;
   const uint64_t marker = marker_of(devices_);
-  const std::optional<Sample> host = sample();
+  std::optional<Sample> host;
   std::optional<Pause> pause;
   if (marker != seen_marker_.load()) pause = Pause{};
   if (devices_.host_clock != nullptr) {
-    const Sample seen{seen_offset_.load(), seen_at_.load()};
-    if (!host || seen.offset == kNoOffset) {
+    {
+      const std::unique_lock lock = take_fresh_sample();
+      host = latest_;
+    }
+    if (!host || !seen_) {
       pause = Pause{.is_certain = pause.has_value()};
-    } else if (!is_near(seen, *host)) {
-      pause = Pause{.missed = std::max(host->offset - seen.offset, Duration::zero())};
+    } else if (!is_near(*seen_, *host)) {
+      pause = Pause{.missed = std::max(host->offset - seen_->offset, Duration::zero())};
     }
   }
-  pauses_in_a_row_ = pause ? std::min(pauses_in_a_row_ + 1, kPausesInARowMax) : 0;
+  judge_device(now, pause.has_value());
+  if (!is_watching()) pause.reset();
   if (pause) void_leases(*pause);
-  publish(marker, host);
+  publish(marker, host, pause ? pause->missed : Duration());
 }
 
-void PauseWitness::publish(uint64_t marker, const std::optional<Sample>& host) {
-  if (host) seen_at_.store(host->at, std::memory_order_relaxed);
-  // release: a reader that sees either value also sees that the lease is void.
-  seen_offset_.store(host ? host->offset : kNoOffset, std::memory_order_release);
+void PauseWitness::judge_device(Instant now, bool has_paused) {
+  pauses_in_a_row_ = has_paused ? std::min(pauses_in_a_row_ + 1, kPausesInARowMax) : 0;
+  if (has_paused) last_pause_ = now;
+  if (pauses_in_a_row_ == kPausesInARowMax) is_unreliable_ = true;
+  if (now - last_pause_ >= kCalmMin) is_unreliable_ = false;
+}
+
+void PauseWitness::publish(uint64_t marker, const std::optional<Sample>& host, Duration missed) {
+  // A reader that sees either value also sees that the lease is void.
+  const std::lock_guard lock(host_mutex_);
+  seen_ = host;
+  missed_ += missed;
   seen_marker_.store(marker, std::memory_order_release);
 }
 

@@ -29,9 +29,6 @@ struct Times {
   Duration backoff_max{};       // after doubling
   Duration backoff_halving{};   // for each time this long held without lag
   uint32_t drift_permille = 0;  // epsilon
-  // This node's clock may miss a suspend, so it neither holds nor grants a lease. It still waits
-  // for those of earlier leaders: on such a clock, a wait only takes longer.
-  bool declined = false;
   // For how long a late answer lengthens a member's grants (grant_length.h).
   Duration lateness_window = std::chrono::minutes(1);
 

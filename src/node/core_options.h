@@ -19,6 +19,7 @@
 #include "base/level.h"
 #include "base/limits.h"
 #include "base/memory_shares.h"
+#include "lease/kernel.h"
 #include "lease/times.h"
 #include "machine/parameters.h"
 #include "owners/owners.h"
@@ -92,9 +93,9 @@ struct CoreOptions {
   size_t memory_bytes_max = size_t{4} << 30;
   WhenFull when_full = WhenFull::kRefuse;  // for this node's own writes
   bool non_voting = false;
-  bool declines_leases = false;  // as lease::Times::declined
-  bool clock_trusted = true;     // false: an earlier incarnation saw the clock misbehave
-  uint64_t seed = 1;             // seeds every random choice of the core
+  lease::Kernel kernel = {};  // on which `id` was drawn
+  bool clock_trusted = true;  // false: an earlier incarnation saw the clock misbehave
+  uint64_t seed = 1;          // seeds every random choice of the core
   // The hash seed of the empty store, and thus of a cluster that this node bootstraps. It is drawn
   // separately from `seed`, because clients can observe values that derive from that.
   uint64_t hash_seed = 1;
@@ -120,6 +121,7 @@ struct CoreOptions {
   size_t keep_voters = 3;
   bool adopt_options = false;
   bool no_read_lease = false;
+  bool wants_local_reads = true;  // by its default read mode
   bool avoid_leading = false;
   bool revisions_from_clock = false;
   std::string check_before_bootstrap = {};

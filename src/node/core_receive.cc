@@ -41,6 +41,15 @@ bool may_submit(std::string_view record, NodeId origin) {
          machine::check_record(record).ok();
 }
 
+// A resumed node may run on another machine than the lease holders assume, until its description
+// is stable. Its clock then says nothing about theirs (R12.5).
+bool may_have_moved(const LocalNode& node, const Heading& heading) {
+  if (heading.source_starts == 0) return false;
+  const consensus::Server* const server = node.replica().committed().find(heading.source);
+  return server == nullptr || incarnation_of(*server) != heading.sender() ||
+         node.applied() < node.replica().committed_configuration_index();
+}
+
 template <class Part, class Message>
 concept Handles = requires(Part part, Peer from, Heading heading, Message message) {
   part.on_message(Instant(), from, heading, message);
@@ -222,6 +231,7 @@ void NodeCore::hear_leader(Instant now, NodeId from, Term term, const LeaderNews
 
 // A follower notes its leader's times too, so that it can name that leader once it has replaced it.
 void NodeCore::hear_clock(Instant now, const Heading& heading, Instant theirs, Instant echo) {
+  if (theirs > now || theirs < echo) node_.leases().on_other_clock(now, heading.sender());
   const lease::Times& times = node_.leases().times();
   const std::optional<Duration> missed =
       peer_clocks_.hear(times, heading.sender(), theirs, now, echo);
@@ -237,6 +247,7 @@ void NodeCore::hear_member(Instant now, const Heading& heading, Term term, const
   const consensus::Server* const server = node_.replica().latest().find(from);
   if (server == nullptr) return;
   hear_clock(now, heading, news.lease.time, news.lease.echo);
+  node_.leases().leader().on_clock(from, heading.sender(), news.lease.time);
   if (incarnation_of(*server) == heading.sender()) {
     node_.leases().on_member_news(now, node_.replica(), from, news.lease);
   } else {
@@ -264,7 +275,8 @@ void NodeCore::on_message(Instant now, const Peer& from, const Heading& heading,
     const bool of_now = vote->term == node_.replica().term() || vote->pre_vote;
     const consensus::Server* const voter = node_.replica().latest().find(from.id);
     if (of_now && voter != nullptr) {
-      node_.leases().on_vote(now, from.id, *vote, news != nullptr ? news->quiet : Duration(),
+      const bool counts_quiet = news != nullptr && !may_have_moved(node_, heading);
+      node_.leases().on_vote(now, from.id, *vote, counts_quiet ? news->quiet : Duration(),
                              incarnation_of(*voter) == heading.sender());
     }
   }

@@ -14,8 +14,9 @@
 namespace ram::node {
 
 LocalNode::LocalNode(CoreOptions options, store::StoreSlot& slot, const Clock& clock,
-                     Network& network, Log& log)
+                     Network& network, Log& log, lease::Evidence evidence)
     : options_(std::move(options)),
+      has_own_guard_(evidence != lease::Evidence::kNone),
       slot_(slot),
       clock_(clock),
       log_(log),
@@ -60,19 +61,15 @@ void LocalNode::enter(const machine::Parameters& parameters, consensus::Transpor
   timeouts_ = Timeouts(parameters.failover_after);
   parameters_ = parameters;
   if (options_.on_enter) options_.on_enter(parameters);
-  if (options_.declines_leases) {
-    log_.info("read leases are off on this platform: this node neither holds nor grants one");
-  }
   replica_ = std::make_unique<consensus::Replica>(
       id_, replica_options(), static_cast<uint32_t>(random_.next()), transport, listener);
   peers_.enter(cluster_, *replica_, timeouts_);
   gate.set_cluster(cluster_);
-  lease::Times times = options_.lease_times.value_or(lease::times_of(
+  const lease::Times times = options_.lease_times.value_or(lease::times_of(
       parameters.leases, parameters.failover_after, parameters.clock_drift_permille));
-  times.declined = options_.declines_leases;
   const bool trusted = clock_trusted();  // asks the previous Leases, if any
   leases_.reset();                       // closes the read gate
-  leases_ = std::make_unique<Leases>(id_, times, gate, trusted);
+  leases_ = std::make_unique<Leases>(id_, times, gate, trusted, options_.kernel);
   if (!is_described_) leases_->resume(clock_.now());
   if (is_copy() || options_.no_read_lease) leases_->release(clock_.now());  // no write waits for it
 }

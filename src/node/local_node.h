@@ -43,7 +43,7 @@ class LocalNode {
 
   // All references outlive this object.
   LocalNode(CoreOptions options, store::StoreSlot& slot, const Clock& clock, Network& network,
-            Log& log);
+            Log& log, lease::Evidence evidence);
 
   // `options().name` is the node's current name. A stored name applies until a rename.
   const CoreOptions& options() const { return options_; }
@@ -111,6 +111,8 @@ class LocalNode {
   bool follows_log(Instant now) const {
     return replica_ && leader() && !replica_->installing() && silence(now) < timeouts_.silence;
   }
+  // It began with a guard that does not depend on where the other members run.
+  bool has_own_guard() const { return has_own_guard_; }
   bool clock_trusted() const { return leases_ ? leases_->clock_trusted() : options_.clock_trusted; }
   // The message is of this node's cluster, and addressed to this member.
   bool accepts(const Heading& heading) const {
@@ -198,6 +200,7 @@ class LocalNode {
   consensus::ReplicaOptions replica_options() const;
 
   CoreOptions options_;
+  const bool has_own_guard_;
   const std::string given_name_ = options_.name;
   const CoreLimits configured_limits_ = options_.limits;
   MemoryShares shares_;

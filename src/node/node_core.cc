@@ -21,7 +21,7 @@ constexpr size_t kPrefetchedBytesMax = size_t{16} << 10U;
 NodeCore::NodeCore(CoreOptions options, store::StoreSlot& slot, ReadGate& gate,
                    channels::Subscriptions& audience, changes::Watches& watches, const Clock& clock,
                    Network& network, Log& log)
-    : node_(std::move(options), slot, clock, network, log),
+    : node_(std::move(options), slot, clock, network, log, gate.witness().devices().evidence),
       gate_(gate),
       memory_(node_.incarnation(), node_.options().memory_bytes_max, node_.options().when_full),
       touched_(gate),
@@ -54,6 +54,7 @@ NodeCore::NodeCore(CoreOptions options, store::StoreSlot& slot, ReadGate& gate,
   if (node_.options().disk != nullptr)
     persistence_ = std::make_unique<Persistence>(node_, remains_);
   node_.set_persistence(persistence_.get());
+  ephemeral_.count_pauses(gate.witness());
 }
 
 NodeCore::~NodeCore() {
@@ -228,15 +229,17 @@ void NodeCore::look_at_clocks(const ClockReading& reading) {
 
 void NodeCore::look_for_pause(Instant now) {
   lease::PauseWitness& witness = gate_.witness();
-  witness.look([&](const lease::Pause& pause) {
+  witness.look(now, [&](const lease::Pause& pause) {
+    ephemeral_.on_uncounted_time(now, pause.missed);
     if (!node_.has_replica() || !node_.leases().times().on) return;
     node_.leases().on_pause(now);
-    ephemeral_.on_uncounted_time(now, pause.missed);
     node_.wake();
     clock_report_.say_paused(now, pause, node_.log());
   });
-  if (!node_.has_replica() || !node_.leases().times().on) return;
-  clock_report_.follow_witness(witness, node_.log());
+  if (!node_.has_replica()) return;
+  node_.leases().review_guard(now);
+  if (!node_.options().wants_local_reads || node_.options().no_read_lease) return;
+  clock_report_.follow_reads(now, reporter_.why_no_lease(now), node_, witness);
 }
 
 // ---- ports ----

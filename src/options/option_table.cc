@@ -295,9 +295,9 @@ constexpr OptionRow kRows[] = {
        return options.clock_drift >= 0 && options.clock_drift <= 1;
      }},
     {"clock-device", kCluster, &NodeOptions::clock_device, "DEVICE",
-     "The device that detects a pause of this virtual machine:\n"
-     "auto (/dev/vmclock0, if it opens), none, or the path of a\n"
-     "host's clock, such as /dev/ptp_kvm, which is slower",
+     "What shows a pause of this virtual machine, so that reads\n"
+     "can be local: auto (look for a device), none (the machine is\n"
+     "never paused), or a path such as /dev/ptp_kvm",
      ""},
 
     {"data-dir", kPersistence, &NodeOptions::data_dir, "DIR",

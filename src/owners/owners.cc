@@ -74,7 +74,16 @@ void Owners::end(const Owner::Inside& owner) {
 }
 
 bool Owners::is_vouched_for() const {
-  return now_() < until_.load();
+  if (!is_corrected_.load()) return now_() < until_.load();
+  const std::shared_lock lock(missed_mutex_);
+  const Duration missed = missed_ ? missed_() : Duration();
+  return now_() + missed < until_.load();
+}
+
+void Owners::correct_clock(std::function<Duration()> missed) {
+  const std::lock_guard lock(missed_mutex_);
+  missed_ = std::move(missed);
+  is_corrected_ = missed_ != nullptr;
 }
 
 bool Owners::has(uint64_t number) const {

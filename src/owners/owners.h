@@ -16,6 +16,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <shared_mutex>
 #include <vector>
 
 #include "base/clock.h"
@@ -53,7 +54,10 @@ class Owners : public std::enable_shared_from_this<Owners> {
   // Whether any owner has ended since the last call. Call it before taking writes from the mailbox,
   // so that those include all writes of the ended owners.
   bool take_ended() { return ended_.load() && ended_.exchange(false); }
-  // Records that no other node can remove the owners' keys before `until`.
+  // From now on, `missed` is added to the clock: all the time that it has missed in pauses of the
+  // machine. Null ends that, and the earlier function is not called again.
+  void correct_clock(std::function<Duration()> missed);
+  // Records that no other node can remove the owners' keys before `until`, by the corrected clock.
   void vouch(Instant until);
   // Owner::require_written_by().
   bool requires_written_by(uint64_t number) const;
@@ -77,6 +81,10 @@ class Owners : public std::enable_shared_from_this<Owners> {
   std::atomic<bool> is_empty_{true};  // mirrors there_.empty()
   std::atomic<bool> ended_{false};
   std::atomic<bool> is_clock_distrusted_{false};
+
+  std::atomic<bool> is_corrected_{false};  // spares the lock
+  mutable std::shared_mutex missed_mutex_;
+  std::function<Duration()> missed_;
 
   mutable std::mutex mutex_;
   // Under mutex_. It is also held while wake_ runs, so that wake_ is never called after close().

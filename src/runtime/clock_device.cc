@@ -5,11 +5,7 @@
 #include <sys/stat.h>
 #include <sys/types.h>
 #include <unistd.h>
-#if __has_include(<sys/sysmacros.h>)
-#include <sys/sysmacros.h>
-#endif
 
-#include <array>
 #include <atomic>
 #include <cerrno>
 #include <chrono>
@@ -18,8 +14,8 @@
 #include <ctime>
 #include <string_view>
 #include <system_error>
-#include <type_traits>
 #include <utility>
+#include <vector>
 
 #include "base/own_descriptors.h"
 #include "base/platform.h"
@@ -39,89 +35,92 @@ size_t vmclock_page_bytes() {
   return static_cast<size_t>(sysconf(_SC_PAGESIZE));
 }
 
-// The beginning of a file of /proc or /sys, without the last newline. Empty if it cannot be read.
-std::string system_text(const std::string& path) {
-  const int file = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
-  if (file < 0) return {};
-  std::array<char, 4096> buffer{};
-  const ssize_t count = ::read(file, buffer.data(), buffer.size());
-  ::close(file);
-  std::string text(buffer.data(), count < 0 ? 0 : static_cast<size_t>(count));
-  if (text.ends_with('\n')) text.pop_back();
-  return text;
-}
-
-// Empty if `file` is no PTP clock.
-std::string ptp_clock_name(int file) {
-  struct stat status {};
-  if (fstat(file, &status) != 0) return {};
-  const auto device = static_cast<std::make_unsigned_t<dev_t>>(status.st_rdev);  // signed on macOS
-  return system_text("/sys/dev/char/" + std::to_string(major(device)) + ":" +
-                     std::to_string(minor(device)) + "/clock_name");
-}
-
-// Only these drivers ask the host at each reading. Hyper-V's adds the guest's own stopped counter
-// to the host's last message, so it would only look like a guard.
-bool asks_the_host(std::string_view clock_name) {
-  return clock_name == "KVM virtual PTP" || clock_name == "ptp_vmw";
-}
-
 std::optional<Duration> time_of_clock(clockid_t clock) {
   timespec time{};
   if (clock_gettime(clock, &time) != 0) return std::nullopt;
   return std::chrono::seconds(time.tv_sec) + std::chrono::nanoseconds(time.tv_nsec);
 }
 
-// What to do on this machine without a device. Empty: it is no virtual machine, or one of Amazon
-// EC2 or Google Compute Engine, whose clocks count a pause.
-std::string cure_for_this_platform() {
-  const std::string vendor = system_text("/sys/class/dmi/id/sys_vendor");
-  const std::string product = system_text("/sys/class/dmi/id/product_name");
-  // EC2's older instances have Xen as their vendor.
-  if (vendor == "Amazon EC2" || product == "Google Compute Engine" ||
-      system_text("/sys/class/dmi/id/bios_version").ends_with("amazon")) {
-    return {};
+// How to get a device. Empty: the platform has none.
+std::string way_to_a_device(MachineKind machine, const std::vector<std::string>& host_clocks) {
+  if (!host_clocks.empty()) return "let this process read /dev/" + host_clocks.front();
+  if (machine == MachineKind::kHyperV) return {};
+  if (machine == MachineKind::kVmware) {
+    return "add a Precision Clock to the machine, let this process read /dev/ptp_vmw";
   }
-  if (vendor == "Microsoft Corporation" && product == "Virtual Machine") {
-    return "Azure and Hyper-V have no such device, so use --reads quorum on all nodes";
+  const int file = ::open(kVmclockPath, kDeviceFlags);
+  const bool is_forbidden = file < 0 && (errno == EACCES || errno == EPERM);
+  if (file >= 0) ::close(file);
+  if (is_forbidden && has_tsc_clock_source()) {
+    return std::string("let this process read ") + kVmclockPath;
   }
-  if (vendor.starts_with("VMware")) {
-    return "Add a Precision Clock to the machine, link it as /dev/ptp_vmw, and use --clock-device "
-           "/dev/ptp_vmw; or use --reads quorum on all nodes";
-  }
-  // Only x86 has this flag.
-  const bool has_flag = system_text("/proc/cpuinfo").find(" hypervisor") != std::string::npos;
-  if (!has_flag && vendor != "QEMU" && !product.starts_with("KVM")) return {};
-  return "On KVM, run `modprobe ptp_kvm`, and use --clock-device /dev/ptp_kvm; or use --reads "
-         "quorum on all nodes";
+  return "run `modprobe ptp_kvm` on a KVM guest, let this process read /dev/ptp_kvm";
+}
+
+std::string cure_for(MachineKind machine, const std::vector<std::string>& host_clocks) {
+  const std::string way = way_to_a_device(machine, host_clocks);
+  const std::string word = machine == MachineKind::kUnknown
+                               ? "this machine is bare metal, or is never paused or migrated"
+                               : "this machine is never paused or migrated";
+  return (way.empty() ? "Azure and Hyper-V have no device that shows one"
+                      : "For local reads, " + way + ", and restart the node") +
+         ". If " + word + ", --clock-device none makes reads local " +
+         "(docs/operating/virtual-machines.md)";
 }
 
 }  // namespace
 
 Result<std::unique_ptr<ClockDevice>> ClockDevice::open(const std::string& setting) {
   std::unique_ptr<ClockDevice> device(new ClockDevice());
-  if (setting == "none") return device;
-  if (setting != "auto") {
+  if (setting != "auto" && setting != "none") {
     if (Status status = device->add(setting); !status.ok()) return status;
-  }
-  if (device->page_ != nullptr) return device;
-  const int file = ::open(kVmclockPath, kDeviceFlags);
-  const bool is_forbidden = file < 0 && (errno == EACCES || errno == EPERM);
-  if (file >= 0) {
-    device->map_vmclock(file, kVmclockPath);
-    ::close(file);
-  }
-  if (setting != "auto" || device->page_ != nullptr) return device;
-  if (std::string cure = cure_for_this_platform(); !cure.empty()) {
-    if (is_forbidden) cure = "Let this process read " + std::string(kVmclockPath) + ". " + cure;
-    device->warning_ =
-        "local reads can be stale after a pause or migration of this virtual machine, because no "
-        "device shows such a pause to this node. " +
-        cure +
-        ". If the machine is never paused, --clock-device none turns this warning off "
-        "(docs/operating/virtual-machines.md)";
+    device->add_default_vmclock();
+    device->evidence_ = lease::Evidence::kNamed;
+  } else if (!platform::has_lease_clock()) {
+    device->cure_ = "Local reads need Linux";
+  } else if (setting == "none") {
+    device->evidence_ = lease::Evidence::kSteady;
+    device->why_not_needed_ = "none; not needed, by --clock-device none";
+  } else {
+    device->find_devices(machine_kind());
   }
   return device;
+}
+
+void ClockDevice::find_devices(MachineKind machine) {
+  if (machine == MachineKind::kBareMetal) {
+    evidence_ = lease::Evidence::kSteady;
+    why_not_needed_ = "none; not needed on bare metal";
+    return;
+  }
+  add_default_vmclock();
+  if (machine == MachineKind::kEc2) {
+    evidence_ = lease::Evidence::kFound;
+    why_not_needed_ = "none; not needed on Amazon EC2";
+    return;
+  }
+  const std::vector<std::string> clocks = host_clocks();
+  cure_ = cure_for(machine, clocks);
+  needs_tsc_ = page_ != nullptr;
+  if (clocks.empty() || evidence() == lease::Evidence::kFound) return;
+  // A container may have the device under the name of its link only.
+  for (const std::string& name : {clocks.front(), std::string("ptp_kvm"), std::string("ptp_vmw")}) {
+    if (!add("/dev/" + name).ok()) continue;
+    evidence_ = lease::Evidence::kFound;
+    needs_tsc_ = false;
+    return;
+  }
+}
+
+void ClockDevice::add_default_vmclock() {
+  const int file = page_ == nullptr ? ::open(kVmclockPath, kDeviceFlags) : -1;
+  if (file < 0) return;
+  map_vmclock(file, kVmclockPath);
+  ::close(file);
+}
+
+lease::Evidence ClockDevice::evidence() const {
+  return needs_tsc_ && has_tsc_clock_source() ? lease::Evidence::kFound : evidence_;
 }
 
 ClockDevice::~ClockDevice() {
@@ -143,7 +142,14 @@ Status ClockDevice::add(const std::string& path) {
   }
   host_clock_ = file;
   host_clock_path_ = path;
-  const std::string name = ptp_clock_name(file);
+  Status status = check_host_clock();
+  if (!status.ok()) close_own(std::exchange(host_clock_, -1));
+  return status;
+}
+
+Status ClockDevice::check_host_clock() const {
+  const std::string& path = host_clock_path_;
+  const std::string name = ptp_clock_name(host_clock_);
   if (name.empty()) {
     return Status::invalid("clock-device: " + path +
                            " is not a vmclock device, and /sys does not list it as a PTP clock; "
@@ -152,7 +158,7 @@ Status ClockDevice::add(const std::string& path) {
   if (!asks_the_host(name)) {
     return Status::invalid("clock-device: " + path + " is the clock \"" + name +
                            "\", which is not known to show a pause; give the PTP clock of KVM or "
-                           "VMware, or use --reads quorum");
+                           "VMware, or auto");
   }
   if (read()) return {};
   return Status::invalid("clock-device: cannot read the host's clock from " + path + " (" +
@@ -178,10 +184,11 @@ bool ClockDevice::map_vmclock(int file, const std::string& path) {
 }
 
 lease::PauseDevices ClockDevice::devices() const {
-  lease::PauseDevices devices;
+  lease::PauseDevices devices{
+      .evidence = evidence(), .description = why_not_needed_, .cure = cure_};
   if (page_ != nullptr) {
     devices.marker = static_cast<const std::atomic<uint64_t>*>(page_) + kVmclockMarkerWord;
-    devices.description = page_path_ + " (migrations only)";
+    devices.description = page_path_;
   }
   if (host_clock_ >= 0) {
     devices.host_clock = this;

@@ -1,5 +1,5 @@
-// Opens the hypervisor's devices that NodeOptions::clock_device asks for, and tells whether this
-// machine needs one (docs/operating/virtual-machines.md). It reads only local files.
+// Finds out what guards this node against a pause of its machine, and opens the devices that
+// NodeOptions::clock_device asks for (docs/operating/virtual-machines.md).
 //
 // Immutable.
 #pragma once
@@ -10,6 +10,7 @@
 
 #include "lease/pause_witness.h"
 #include "ram/status.h"
+#include "runtime/machine_facts.h"
 
 namespace ram::node {
 
@@ -23,13 +24,15 @@ class ClockDevice final : private lease::HostClock {
 
   // They are valid while this object lives.
   lease::PauseDevices devices() const;
-  // The warning, with its cure, if "auto" has found no device on a platform that needs one.
-  // Otherwise empty.
-  const std::string& warning() const { return warning_; }
+  // It can change while the node runs, so this may read a file.
+  lease::Evidence evidence() const;
 
  private:
   ClockDevice() = default;
+  void find_devices(MachineKind machine);
+  void add_default_vmclock();
   Status add(const std::string& path);
+  Status check_host_clock() const;
   bool map_vmclock(int file, const std::string& path);
   std::optional<Reading> read() const override;
 
@@ -37,7 +40,10 @@ class ClockDevice final : private lease::HostClock {
   std::string page_path_;
   int host_clock_ = -1;
   std::string host_clock_path_;
-  std::string warning_;
+  lease::Evidence evidence_ = lease::Evidence::kNone;
+  bool needs_tsc_ = false;  // its only device is vmclock, which shows no plain stop
+  std::string why_not_needed_;
+  std::string cure_;
 };
 
 }  // namespace ram::node

@@ -208,9 +208,9 @@ Status Runtime::open_clock_device() {
   if (!opened.ok()) return opened.status();
   clock_device_ = std::move(*opened);
   gate_.witness().attach(clock_device_->devices());
-  if (gate_.witness().has_device()) {
+  if (gate_.witness().is_watching()) {
     log_->info("local reads are guarded against pauses of this virtual machine by " +
-               gate_.witness().description());
+               gate_.witness().devices().description);
   }
   return {};
 }
@@ -408,7 +408,8 @@ void Runtime::make_core() {
   directory_.reset();
   core_.reset();  // destroy the previous core first: both write to the slot
   CoreOptions core;
-  core.id = NodeId(entropy());
+  core.kernel = lease::Kernel(platform::has_lease_clock() ? boot_id() : "");
+  core.id = core.kernel.draw_id(entropy());
   core.name = name_;
   core.address = address_;
   core.client = client_address_;
@@ -431,8 +432,7 @@ void Runtime::make_core() {
   core.former = former_;
   core.parameters.failover_after = options_.failover_after;
   core.parameters.voters_max = static_cast<uint32_t>(options_.voters_max);
-  core.declines_leases = !platform::has_lease_clock();
-  core.parameters.leases = options_.leases && !core.declines_leases;
+  core.parameters.leases = options_.leases;
   core.parameters.clock_drift_permille =
       static_cast<uint32_t>(std::lround(options_.clock_drift * 1000));
   core.parameters.owner_timeout = std::max<Duration>(
@@ -445,6 +445,7 @@ void Runtime::make_core() {
   core.when_full = options_.when_full;
   core.non_voting = options_.non_voting;
   core.no_read_lease = options_.no_read_lease;
+  core.wants_local_reads = options_.reads == Reads::kLocal;
   core.avoid_leading = options_.avoid_leading;
   core.revisions_from_clock = options_.revisions_from_clock;
   if (options_.stay_while_needed) core.stay_max = options_.leave_timeout;
@@ -584,7 +585,6 @@ void Runtime::send_as_visitor() {
 
 NodeStatus Runtime::status(Instant now) const {
   NodeStatus status = core_->status(now);
-  if (is_unguarded_) status.clock_guard += ", although this virtual machine needs one";
   if (data_) data_->report_sync_times(status.disk);
   if (const std::string why = links_->reload_failure(); !why.empty()) {
     add_health_reason(status, HealthCode::kReloadFailed, why, tls::kReloadAdvice);
@@ -677,27 +677,17 @@ void Runtime::turn_leaving(Instant now) {
 // Runs at each heartbeat of the core, and whenever the clock has gone back. Returns the time after
 // the check.
 Instant Runtime::look_at_clocks() {
+  constexpr Duration kBetweenEvidence = std::chrono::seconds(1);
   const Instant now = loop_->now();
   if (now >= clocks_read_ && now - core_->node().timeouts().heartbeat < clocks_read_) return now;
   clocks_read_ = now;
   core_->look_at_clocks(read_clocks_());
+  if (now < evidence_read_ || now - evidence_read_ >= kBetweenEvidence) {
+    evidence_read_ = now;
+    gate_.witness().set_evidence(clock_device_->evidence());
+  }
   core_->look_for_pause(now);
-  warn_if_unguarded();
   return loop_->now();
-}
-
-// Members on one machine are paused together, so no write can overtake a lease.
-void Runtime::warn_if_unguarded() {
-  if (is_unguarded_ || clock_device_->warning().empty() || options_.reads == Reads::kQuorum) return;
-  const LocalNode& node = core_->node();
-  if (!node.has_replica() || !node.leases().times().on) return;
-  const auto is_remote = [](const std::string& address) {
-    const std::optional<HostPort> parts = split_host_port(address);
-    return parts && !is_loopback(parts->host);
-  };
-  if (std::ranges::none_of(node.peers().addresses_of_members(), is_remote)) return;
-  is_unguarded_ = true;
-  log_->warning(clock_device_->warning());
 }
 
 void Runtime::feed(Instant now, Call& call) {

@@ -223,7 +223,6 @@ class Runtime {
   bool is_server() const { return memory_.room != 0; }
   bool may_visit(size_t writes, size_t bytes) const;
   Instant look_at_clocks();
-  void warn_if_unguarded();
   void feed(Instant now, Call& call);
   void turn_ok_waits(Instant now);
   void turn_leaving(Instant now);
@@ -304,7 +303,7 @@ class Runtime {
   Instant next_look_{};
   bool news_ = false;  // the core has received input since its last turn
   bool clock_trusted_ = true;
-  bool is_unguarded_ = false;  // it needs a clock device, has none, and has logged that
+  Instant evidence_read_{};
   Instant clocks_read_ = Instant::min();
   [[maybe_unused]] Instant invariants_checked_ = Instant::min();
 };

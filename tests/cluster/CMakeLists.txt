@@ -67,6 +67,8 @@ ram_cluster_test(clocks NEEDS stepped_clock
 add_library(virtual_machine MODULE virtual_machine.cc)
 ram_cluster_test(pauses LABELS more NEEDS virtual_machine
   ENVIRONMENT RAM_VIRTUAL_MACHINE=$<TARGET_FILE:virtual_machine>)
+ram_cluster_test(guards LABELS more NEEDS virtual_machine
+  ENVIRONMENT RAM_VIRTUAL_MACHINE=$<TARGET_FILE:virtual_machine>)
 ram_cluster_test(faults_3_threads FILE faults
   LABELS more ENVIRONMENT RAM_IO_THREADS=3 RAM_FAULT_ROUNDS=1 RAM_STOPS=3)
 foreach(part IN ITEMS blocking crowd owned tls)

@@ -1,112 +1,48 @@
-"""Nodes in virtual machines whose clocks stand still. Files and virtual_machine.cc stand in for the
-hypervisor, and each node has a network namespace."""
+"""Nodes in virtual machines whose clocks stand still (guests.py). Each node has a network
+namespace."""
 
 import contextlib
 import json
-import os
-import re
-import struct
 import threading
-import time
 import unittest
 import unittest.mock
 
+import guests
 import netns
 import nodes
 import resp
+from guests import ASKS, HOST_FAILS, has_lease, wait_for_leases, write_until_acknowledged
 
-HOST_CLOCK = ("--clock-device", "/dev/ptp_kvm")
-WARNING = "local reads can be stale after a pause"
-MISSED_NS, HOST_SLEW_PERCENT, HOST_FAILS = 0, 8, 16  # offsets in the file `clocks`
-MARKER = 16  # in vmclock's page
+KVM = {"host_clock": "KVM virtual PTP"}
+VMCLOCK = {"vmclock": True, "source": "tsc"}
 network = None
 
 
-class Guest:
-    def __init__(self, root, vmclock=False, vendor="QEMU", product="PC", flag="hypervisor"):
-        self.root = root
-        self.missed_ns = self.migrations = 0
-        self.write("clocks", bytes(24))
-        self.write("dev/ptp_kvm", b"")
-        self.write("sys/dev/char/0:0/clock_name", b"KVM virtual PTP\n")
-        self.write("sys/class/dmi/id/sys_vendor", f"{vendor}\n".encode())
-        self.write("sys/class/dmi/id/product_name", f"{product}\n".encode())
-        self.write("proc/cpuinfo", f"flags\t\t: fpu {flag} lahf_lm\n".encode())
-        if vmclock:
-            self.write("dev/vmclock0", b"VCLK".ljust(4096, b"\0"))
-
-    def write(self, path, data):
-        (self.root / path).parent.mkdir(parents=True, exist_ok=True)
-        (self.root / path).write_bytes(data)
-
-    def set(self, path, offset, number):
-        with open(self.root / path, "r+b", buffering=0) as file:
-            os.pwrite(file.fileno(), struct.pack("q", number), offset)
-
-    def migrate(self):
-        self.migrations += 1
-        if (self.root / "dev/vmclock0").exists():
-            self.set("dev/vmclock0", MARKER, self.migrations)
-
-    def entered(self):
-        return unittest.mock.patch.dict(nodes.ENVIRONMENT, {
-            "LD_PRELOAD": os.environ["RAM_VIRTUAL_MACHINE"], "GUEST_ROOT": str(self.root),
-            "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"})
-
-    @contextlib.contextmanager
-    def paused(self, node):
-        node.pause()
-        since = time.monotonic_ns()
-        try:
-            yield
-        finally:
-            self.migrate()
-            self.missed_ns += time.monotonic_ns() - since
-            self.set("clocks", MISSED_NS, self.missed_ns)
-            node.resume()
-
-
-class GuestTest(unittest.TestCase):
+class GuestTest(guests.Case):
     def setUp(self):
-        self.nodes = self.enterContext(nodes.Nodes())
-        self.guests = {}
+        super().setUp()
         self.addCleanup(network.heal)
 
-    def guest(self, name, **platform):
-        self.guests[name] = Guest(self.nodes.directory / f"guest-{name}", **platform)
-        return self.guests[name]
+    def add(self, number, voters, flags):
+        join = [f"{place.peer_host}:7379" for place in network.places[:voters]]
+        return self.nodes.add_in(network.places[number], f"n{number + 1}", join, flags)
 
     def start(self, flags=(), voters=3, standbys=0, slew_percent=0, **platform):
-        places = network.places[:voters + standbys]
-        join = [f"{place.peer_host}:7379" for place in places[:voters]]
         cluster = []
-        for number, place in enumerate(places, start=1):
-            role = ("--non-voting",) if number > voters else ()
-            cluster.append(self.nodes.add_in(place, f"n{number}", join, (*flags, *role)))
-            guest = self.guest(f"n{number}", **platform)
-            guest.set("clocks", HOST_SLEW_PERCENT, slew_percent)
-            with guest.entered():
-                cluster[-1].start()
+        for number in range(voters + standbys):
+            role = ("--non-voting",) if number >= voters else ()
+            guest = self.guest(**platform)
+            guest.set("clocks", guests.HOST_SLEW_PERCENT, slew_percent)
+            cluster.append(guest.start(self.add(number, voters, (*flags, *role))))
         return [node.wait_ok() for node in cluster]
-
-
-def has_lease(node):
-    return node.status().get("lease") == 1
-
-
-def write_until_acknowledged(node, value):
-    def is_written():
-        with contextlib.suppress(resp.NotApplied, resp.Unknown):
-            return node.ask("SET", "key", value)
-        return False
-    nodes.wait_until(is_written, "a write is acknowledged")
 
 
 class StaleReads(GuestTest):
     def prepare(self, cluster):
-        """Returns the leader and the other nodes, once all have a lease and the old value."""
+        """Returns the leader and the other nodes, once all have the old value, and the guarded ones
+        a lease."""
         write_until_acknowledged(cluster[0], "old")
-        nodes.wait_until(lambda: all(map(has_lease, cluster)), "all have leases")
+        wait_for_leases([node for node in cluster if ASKS not in node.status()["clock_guard"]])
         leader = nodes.leader_of(cluster)
         return leader, [node for node in cluster if node is not leader]
 
@@ -114,7 +50,7 @@ class StaleReads(GuestTest):
         leader, others = self.prepare(cluster)
         node, other = (leader, others[0]) if pauses_leader else (others[0], leader)
         with node.connect() as client:
-            with self.guests[node.name].paused(node):
+            with node.guest.paused(node):
                 network.isolate(node.place)
                 if pauses_leader:
                     other = nodes.leader_of(others)
@@ -130,7 +66,7 @@ class StaleReads(GuestTest):
 
     def is_standby_leased_by_a_deposed_leader(self, cluster):
         leader, (one, other, standby) = self.prepare(cluster)
-        with self.guests[leader.name].paused(leader):
+        with leader.guest.paused(leader):
             for voter in (one, other):
                 network.pair(voter.place, leader.place, lost=1)
                 network.pair(voter.place, standby.place, lost=1)
@@ -149,22 +85,36 @@ class StaleReads(GuestTest):
         self.assertFalse(self.is_stale_after_a_pause(cluster, pauses_leader=True))
         self.assertFalse(self.is_standby_leased_by_a_deposed_leader(cluster))
         self.assertIn("was paused or migrated", "".join(node.log() for node in cluster))
-        self.assertNotIn(WARNING, cluster[0].log())
+        self.assertNotIn(ASKS, cluster[0].log())
+
+    def test_without_a_device_or_a_setting_no_read_is_stale(self):
+        cluster = self.start(vmclock=True)
+        self.assertFalse(self.is_stale_after_a_pause(cluster, pauses_leader=False))
+        self.assertFalse(self.is_stale_after_a_pause(cluster, pauses_leader=True))
+        self.assertEqual([node.status()["reads_local"] for node in cluster], [0, 0, 0])
+
+    def test_a_cluster_that_grows_to_other_machines_gives_no_stale_read(self):
+        cluster = [self.guest().start(self.add(0, 1, ())).wait_ok()]
+        wait_for_leases(cluster)
+        for number in (1, 2):
+            cluster.append(self.guest().start(self.add(number, 1, ())).wait_ok())
+        nodes.wait_until(lambda: cluster[0].status()["voters"] == 3, "all vote")
+        self.assertFalse(self.is_stale_after_a_pause(cluster, pauses_leader=True))
 
     def test_vmclock_is_used_by_default(self):
-        cluster = self.start(standbys=1, vmclock=True)
-        self.assertEqual(cluster[0].status()["clock_guard"], "/dev/vmclock0 (migrations only)")
+        cluster = self.start(standbys=1, **VMCLOCK)
+        self.assertEqual(cluster[0].status()["clock_guard"], "/dev/vmclock0")
         self.assert_never_stale(cluster)
 
-    def test_the_hosts_clock_shows_a_pause_although_it_slews(self):
-        cluster = self.start(HOST_CLOCK, standbys=1, slew_percent=8)
+    def test_the_hosts_clock_is_used_by_default_and_shows_a_pause_although_it_slews(self):
+        cluster = self.start(standbys=1, slew_percent=8, **KVM)
         self.assertEqual(cluster[0].status()["clock_guard"], "/dev/ptp_kvm")
         self.prepare(cluster)
         nodes.wait_until(lambda: cluster[0].status()["uptime_ms"] > 1000, "many checks have run")
         self.assertNotIn("paused or migrated", cluster[0].log())
         self.assert_never_stale(cluster)
 
-    def test_without_a_device_these_pauses_cause_stale_reads(self):
+    def test_these_pauses_cause_stale_reads_if_the_operator_has_ruled_them_out(self):
         cluster = self.start(("--clock-device", "none"), standbys=1, vmclock=True)
         nodes.wait_until(lambda: self.is_stale_after_a_pause(cluster, pauses_leader=False),
                          "a read is stale")
@@ -177,7 +127,7 @@ class StaleReads(GuestTest):
         for pauses_leader in (False, True):
             leader, others = self.prepare(cluster)
             node = leader if pauses_leader else others[0]
-            with self.guests[node.name].paused(node):
+            with node.guest.paused(node):
                 witness = nodes.leader_of([each for each in cluster if each is not node])
                 write_until_acknowledged(witness, "new")
             witness.wait_logged(rf"the clock of {node.name} stood still for about \d+ ms, by this")
@@ -185,24 +135,24 @@ class StaleReads(GuestTest):
         with unittest.mock.patch.dict(nodes.ENVIRONMENT, RAM_PASSWORD_FILE=password_file):
             address = f"{witness.place.client_host}:6379"
             self.assertRegex(nodes.run("status", address)[1],
-                             r"\nclock +device: none; a member's clock stood still \d+ time")
+                             r"\nclock +device: none; not needed.*; a member's clock stood still \d+ time")
             status = json.loads(nodes.run("status", address, "--json")[1])["status"]
-        self.assertEqual(status["clock_guard"], "none")
-        self.assertNotIn(WARNING, witness.log())
+        self.assertEqual(status["clock_guard"], "none; not needed, by --clock-device none")
+        self.assertNotIn(ASKS, witness.log())
 
 
 class BadDevices(GuestTest):
     def test_flapping_devices_do_not_make_writes_wait_for_a_dead_member(self):
-        cluster = self.start(vmclock=True)
-        nodes.wait_until(lambda: all(map(has_lease, cluster)), "all have leases")
+        cluster = self.start(**VMCLOCK)
+        wait_for_leases(cluster)
         leader = nodes.leader_of(cluster)
         dead = next(node for node in cluster if node is not leader)
         is_over = threading.Event()
 
         def flap():
             while not is_over.wait(0.002):
-                for guest in self.guests.values():
-                    guest.migrate()
+                for node in cluster:
+                    node.guest.migrate()
         flapper = threading.Thread(target=flap)
         flapper.start()
         self.addCleanup(flapper.join)
@@ -214,33 +164,32 @@ class BadDevices(GuestTest):
         self.assertEqual(leader.ask("GET", "key"), b"value")
 
     def test_a_leader_whose_device_fails_hands_over(self):
-        cluster = self.start(HOST_CLOCK)
+        cluster = self.start(**KVM)
         old = nodes.leader_of(cluster)
         others = [node for node in cluster if node is not old]
-        self.guests[old.name].set("clocks", HOST_FAILS, 1)
+        old.guest.set("clocks", HOST_FAILS, 1)
         old.wait_logged("the clock device /dev/ptp_kvm is unreliable")
         nodes.wait_until(lambda: all(map(has_lease, others)) and old.status()["role"] != "leader",
                          "the others have leases under a new leader")
         write_until_acknowledged(others[0], "value")
         self.assertEqual(old.ask("GET", "key"), b"value")
         status = old.status()
-        self.assertEqual((status["lease_reason"], status["clock_guard"]),
-                         ("clock", "/dev/ptp_kvm, which is unreliable now"))
-        self.guests[old.name].set("clocks", HOST_FAILS, 0)
-        nodes.wait_until(lambda: has_lease(old), "it has a lease again")
+        self.assertEqual(status["lease_reason"], "clock")
+        self.assertIn("/dev/ptp_kvm is unreliable", status["clock_guard"])
 
-    def test_without_leases_a_failed_device_does_not_prevent_a_transfer(self):
-        cluster = self.start((*HOST_CLOCK, "--leases", "off"))
-        old = nodes.leader_of(cluster)
-        self.guests[old.name].set("clocks", HOST_FAILS, 1)
-        nodes.wait_until(lambda: "unreliable" in old.status()["clock_guard"], "it has noticed")
+    def test_a_failed_device_does_not_prevent_a_transfer(self):
+        cluster = self.start(**KVM)
+        for node in cluster:
+            node.guest.set("clocks", HOST_FAILS, 1)
+        for node in cluster:
+            node.wait_logged("is unreliable")
         password_file = str(self.nodes.directory / "password-file")
         with unittest.mock.patch.dict(nodes.ENVIRONMENT, RAM_PASSWORD_FILE=password_file):
-            code, _, error = nodes.run("transfer", f"{old.place.client_host}:6379")
+            code, _, error = nodes.run("transfer", f"{cluster[0].place.client_host}:6379")
         self.assertEqual(code, 0, error)
 
     def test_a_node_does_not_start_without_the_device_that_it_was_given(self):
-        guest = self.guest("n1")
+        guest = self.guest(**KVM)
 
         def refusal(device):
             with guest.entered():
@@ -256,51 +205,14 @@ class BadDevices(GuestTest):
         self.assertIn('is the clock "hyperv"', refusal("/dev/ptp_kvm"))
 
     def test_the_environment_and_the_file_name_a_device_too(self):
-        page = self.guest("n1", vmclock=True).root / "dev/vmclock0"
+        page = self.guest(vmclock=True).root / "dev/vmclock0"
         config = self.nodes.directory / "ram.toml"
         config.write_text(f'clock-device = "{page}"\n')
         (from_file,) = self.nodes.cluster(1, ("--config", str(config)))
         with unittest.mock.patch.dict(nodes.ENVIRONMENT, RAM_CLOCK_DEVICE=str(page)):
             (from_environment,) = self.nodes.cluster(1)
         for node in (from_file, from_environment):
-            self.assertEqual(node.status()["clock_guard"], f"{page} (migrations only)")
-
-
-class Warnings(GuestTest):
-    def log_of(self, flags=(), **platform):
-        cluster = self.start(flags, voters=2, **platform)
-        nodes.wait_until(lambda: cluster[0].status()["uptime_ms"] > 500, "it has had time to warn")
-        status = cluster[0].status()
-        self.assertEqual(status["health"], "ok")
-        log = cluster[0].log()
-        self.assertEqual("needs one" in status["clock_guard"], WARNING in log, flags)
-        for node in cluster:
-            node.kill()
-            node.log_path.unlink()
-            node.log_path.touch()
-        return log
-
-    def test_the_warning_comes_once_and_each_of_its_cures_ends_it(self):
-        (warning,) = re.findall(f"{WARNING}.*", self.log_of())
-        cures = re.findall(r"(--[\w-]+) ([\w/]+)", warning)
-        self.assertEqual(cures, [HOST_CLOCK, ("--reads", "quorum"), ("--clock-device", "none")])
-        for flags in (*cures, ("--leases", "off")):
-            self.assertNotIn(WARNING, self.log_of(flags), flags)
-
-    def test_the_cure_depends_on_the_platform(self):
-        self.assertIn("Precision Clock", self.log_of(vendor="VMware, Inc."))
-        self.assertIn("Azure and Hyper-V have no such device",
-                      self.log_of(vendor="Microsoft Corporation", product="Virtual Machine"))
-        for platform in ({"vendor": "Amazon EC2"}, {"vendor": "Dell Inc.", "flag": "vmx"},
-                         {"vendor": "Google", "product": "Google Compute Engine"}):
-            self.assertNotIn(WARNING, self.log_of(**platform), platform)
-
-    def test_a_cluster_on_loopback_needs_no_device(self):
-        with self.guest("all").entered():
-            node, _ = self.nodes.cluster(2)
-        nodes.wait_until(lambda: node.status()["uptime_ms"] > 500, "it has had time to warn")
-        self.assertNotIn(WARNING, node.log())
-        self.assertEqual(node.status()["clock_guard"], "none")
+            self.assertEqual(node.status()["clock_guard"], str(page))
 
 
 if __name__ == "__main__":

@@ -1,6 +1,7 @@
 // For LD_PRELOAD: makes a process look like a guest of a hypervisor. GUEST_ROOT names a directory,
 // whose files replace the clock devices and what /proc and /sys say about the platform. Its file
 // `clocks` holds a `Clocks`, and any descriptor's clock is the host's.
+#include <dirent.h>
 #include <fcntl.h>
 #include <sys/mman.h>
 #include <sys/syscall.h>
@@ -28,8 +29,15 @@ struct Clocks {
 };
 
 int open_file(const char* path, int flags, mode_t mode) {
-  constexpr std::array<std::string_view, 5> kReplaced = {
-      "/dev/vmclock", "/dev/ptp", "/sys/dev/char/", "/sys/class/dmi/", "/proc/cpuinfo"};
+  constexpr std::array<std::string_view, 9> kReplaced = {"/dev/vmclock",
+                                                         "/dev/ptp",
+                                                         "/sys/dev/char/",
+                                                         "/sys/class/dmi/",
+                                                         "/sys/class/ptp/",
+                                                         "/sys/hypervisor/",
+                                                         "/sys/devices/system/clocksource/",
+                                                         "/proc/cpuinfo",
+                                                         "/proc/sys/kernel/random/boot_id"};
   const auto begins_path = [path](std::string_view prefix) {
     return std::string_view(path).starts_with(prefix);
   };
@@ -88,6 +96,11 @@ extern "C" [[gnu::visibility("default")]] int clock_gettime(clockid_t clock, tim
   if (is_host) now += now / 100 * clocks().host_slew_percent;
   *time = {.tv_sec = now / kSecond, .tv_nsec = now % kSecond};
   return 0;
+}
+
+extern "C" [[gnu::visibility("default")]] DIR* opendir(const char* path) {
+  const int file = open_file(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC, 0);
+  return file < 0 ? nullptr : ::fdopendir(file);
 }
 
 // Its own name keeps it apart from the inline open() of a fortified build.

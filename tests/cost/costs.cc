@@ -118,6 +118,7 @@ class Village {
       options.name = options.address = house->address;
       for (const auto& each : houses_) options.join.push_back(each->address);
       options.seed = house->at + 1;
+      house->gate.witness().attach({.evidence = lease::Evidence::kSteady});
       house->core =
           std::make_unique<node::NodeCore>(std::move(options), house->slot, house->gate,
                                            *house->audience, *house->watches, clock_, *house, log_);

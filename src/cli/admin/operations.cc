@@ -75,13 +75,15 @@ Status adopt_cluster_patience(RespClient& client) {
   return {};
 }
 
-// `done`: what to say then; empty: what the node says.
+// `done`: what to say then; empty: what the node says. `prepare` runs before the request.
 int ask(const std::string& verb, const OperationFlags& flags,
-        const std::vector<std::string_view>& words, const std::string& done) {
+        const std::vector<std::string_view>& words, const std::string& done,
+        void (*prepare)(RespClient&, const std::string& member) = nullptr) {
   int code = kDone;
   const auto client = connect_to_node(verb, flags, kPatience, code);
   if (client == nullptr) return code;
   if (Status bad = adopt_cluster_patience(*client); !bad.ok()) return fail_with_reply(verb, bad);
+  if (prepare != nullptr) prepare(*client, flags.name);
   const Result<RespValue> reply = client->call(words);
   if (!reply.ok()) return fail_with_reply(verb, reply.status());
   return finish(verb, printable(done.empty() ? reply->text : done) + "\n");
@@ -182,6 +184,27 @@ int run_evict(const OperationFlags& flags, bool address_given) {
   return ask("evict", flags, {"RAM.EVICT", flags.name}, flags.name + " is no longer a member");
 }
 
+// The reports do not tell an unguarded member from one with --no-read-lease.
+void warn_if_target_may_yield(RespClient& client, const std::string& target) {
+  const Result<RespValue> members = client.call({"RAM.MEMBERS"});
+  if (!members.ok()) return;
+  const auto wants_no_lease = [&target](const RespValue& member) {
+    const std::string& reason = member.field("lease_reason").text;
+    return member.field("name").text == target && (reason == "not-asked" || reason == "clock");
+  };
+  const auto could_take_over = [](const RespValue& member) {
+    return member.field("lease").integer != 0 && member.field("role").text == "voter" &&
+           member.field("avoids_leading").integer == 0;
+  };
+  if (std::ranges::none_of(members->items, wants_no_lease) ||
+      std::ranges::none_of(members->items, could_take_over)) {
+    return;
+  }
+  note("transfer", printable(target) +
+                       " takes no read lease. If that is because it cannot rely on its clock, it "
+                       "may hand leadership on to a voter that can; see `ram status` at that node");
+}
+
 int run_transfer(const OperationFlags& flags) {
   if (flags.name.empty() && is_like_member_name(flags.address)) {
     return fail(kWrongUsage, "transfer",
@@ -191,9 +214,9 @@ int run_transfer(const OperationFlags& flags) {
                     shell_word(flags.address));
   }
   std::vector<std::string_view> words = {"RAM.TRANSFER"};
-  if (!flags.name.empty()) words.push_back(flags.name);
-  return ask("transfer", flags, words,
-             flags.name.empty() ? "leadership has moved" : flags.name + " leads");
+  if (flags.name.empty()) return ask("transfer", flags, words, "leadership has moved");
+  words.push_back(flags.name);
+  return ask("transfer", flags, words, flags.name + " leads", warn_if_target_may_yield);
 }
 
 void add_node_address(CLI::App& app, OperationFlags& flags) {

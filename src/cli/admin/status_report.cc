@@ -439,6 +439,11 @@ std::string StatusReport::how_reads_are_answered() const {
   if (status_.text("reads") == "quorum") return "through the leader, which asks a quorum";
   if (status_.text("reads") == "leader") return "through the leader";
   if (reason == "not-asked") return "through the leader, because of --no-read-lease";
+  if (reason == "clock") return "through the leader, because this node cannot rely on its clock";
+  if (reason == "leader-has-none") {
+    return "through the leader, because the leader cannot rely on its clock (`ram status` there "
+           "gives the cure)";
+  }
   return status_.number("lease") != 0
              ? "from memory, under a lease for " + duration_of(status_.number("lease_ms"))
              : "through the leader, without a lease" + in_brackets(reason);

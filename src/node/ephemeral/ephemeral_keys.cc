@@ -27,7 +27,17 @@ EphemeralKeys::EphemeralKeys(NodeId self, std::shared_ptr<owners::Owners> owners
       again_(std::move(again)),
       losses_(self, *owners_, [this](uint64_t owner) { lose(owner); }) {}
 
+EphemeralKeys::~EphemeralKeys() {
+  if (witness_ != nullptr) owners_->correct_clock(nullptr);
+}
+
 // ---- the owners at this node ----
+
+void EphemeralKeys::count_pauses(const lease::PauseWitness& witness) {
+  if (witness.devices().host_clock == nullptr) return;
+  witness_ = &witness;
+  owners_->correct_clock([&witness] { return witness.missed_until_now(); });
+}
 
 void EphemeralKeys::watch(Instant now, const char* why_lost, FenceAsker& asker) {
   if (owners_->is_empty()) {
@@ -48,7 +58,8 @@ void EphemeralKeys::watch(Instant now, const char* why_lost, FenceAsker& asker) 
     lose_all(
         "no leader has answered this node for so long that its ephemeral keys may have new owners");
   } else {
-    owners_->vouch(until);
+    // A look takes from `until` what it adds to missed(), so it does not move the owners' deadline.
+    owners_->vouch(witness_ == nullptr || until == kNever ? until : until + witness_->missed());
   }
   if (!lease_.wants_proof(now, rules_.ask_every)) return;
   lease_.ask(now);

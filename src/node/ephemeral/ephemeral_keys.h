@@ -18,6 +18,7 @@
 #include "base/clock.h"
 #include "base/ids.h"
 #include "base/log.h"
+#include "lease/pause_witness.h"
 #include "machine/machine.h"
 #include "node/ephemeral/loss_watch.h"
 #include "node/ephemeral/owner_lease.h"
@@ -37,6 +38,12 @@ class EphemeralKeys {
   // `owners` may be null if the node never has owners. `again` makes the node run another pass.
   EphemeralKeys(NodeId self, std::shared_ptr<owners::Owners> owners, const SilenceMarks& marks,
                 Log& log, std::function<void()> again);
+  ~EphemeralKeys();
+  EphemeralKeys(const EphemeralKeys&) = delete;
+  EphemeralKeys& operator=(const EphemeralKeys&) = delete;
+
+  // Owner::holds() counts the time that the host's clock shows as missed. `witness` outlives this.
+  void count_pauses(const lease::PauseWitness& witness);
 
   struct Rules {
     Duration timeout{};    // cluster-wide: the keys of a node that is silent this long are removed
@@ -113,6 +120,7 @@ class EphemeralKeys {
   Log& log_;
   const std::function<void()> again_;
   Rules rules_;
+  const lease::PauseWitness* witness_ = nullptr;  // null without the host's clock
 
   OwnerLease lease_;
   LossWatch losses_;

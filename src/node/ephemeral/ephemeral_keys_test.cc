@@ -60,6 +60,33 @@ TEST_F(EphemeralKeysTest, AnAnswerProvesNothingWhileThisNodeIsMarkedSilent) {
   EXPECT_EQ(owned.next_deadline(), at(14s));
 }
 
+struct PausedMachine final : lease::HostClock {
+  std::optional<Reading> read() const override { return Reading{0s, missed, 0s}; }
+  Duration missed{};
+};
+
+TEST_F(EphemeralKeysTest, HoldsCountsWhatTheHostsClockShowsAsMissedBeforeTheNodeLooks) {
+  PausedMachine machine;
+  lease::PauseWitness witness;
+  witness.attach({.host_clock = &machine, .evidence = lease::Evidence::kFound});
+  EphemeralKeys keys(NodeId(1), owners, marks, log, [] {});
+  keys.enter({.timeout = 5s, .lease = 4s, .ask_every = 50ms});
+  keys.count_pauses(witness);
+  const Owner owner = owners->begin(nullptr);
+  keys.watch(at(0s), nullptr, asker);
+
+  machine.missed = 3s;
+  EXPECT_TRUE(owner.holds());
+  witness.look(at(0s), [&](const lease::Pause& pause) {
+    keys.on_uncounted_time(at(0s), pause.missed);
+    EXPECT_TRUE(owner.holds()) << "the pause counts once";
+  });
+  keys.watch(at(0s), nullptr, asker);
+  EXPECT_TRUE(owner.holds());
+  machine.missed = 4s;
+  EXPECT_FALSE(owner.holds());
+}
+
 TEST_F(EphemeralKeysTest, AllLoseTheirsForAReason) {
   bool lost = false;
   const Owner owner = owners->begin([&] { lost = true; });

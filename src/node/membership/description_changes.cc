@@ -60,7 +60,9 @@ MemberDescription own_description(const LocalNode& node, NodeId member) {
   description.disk_pending = options.disk != nullptr && !description.disk;
   description.shard = options.shard;
   description.is_copy = node.is_copy();
-  description.no_read_lease = options.no_read_lease && !options.non_voting;
+  // Leaders take a voter that wants no lease, and lacks this mark, for one with a bad clock.
+  const bool may_want_no_lease = options.no_read_lease || !node.has_own_guard();
+  description.no_read_lease = may_want_no_lease && !options.non_voting;
   description.avoid_leading = options.avoid_leading && !options.non_voting;
   // A bootstrap knows only member ids.
   if (node.starts() != 0 && node.has_replica()) {

@@ -32,7 +32,7 @@ Parameters with_given_options(Parameters cluster, const CoreOptions& options) {
   if (given.failover_after) cluster.failover_after = own.failover_after;
   if (given.owner_timeout) cluster.owner_timeout = own.owner_timeout;
   if (given.voters_max) cluster.voters_max = own.voters_max;
-  if (given.leases && !options.declines_leases) cluster.leases = own.leases;
+  if (given.leases) cluster.leases = own.leases;
   if (given.clock_drift) cluster.clock_drift_permille = own.clock_drift_permille;
   return cluster;
 }
@@ -119,8 +119,7 @@ std::string ignored_options_note(const LocalNode& node) {
 void log_fixed_options(const LocalNode& node) {
   const std::string ignored = ignored_options_note(node);
   if (!ignored.empty()) node.log().warning(ignored);
-  Parameters own = node.options().parameters;
-  if (node.options().declines_leases) own.leases = node.parameters().leases;
+  const Parameters& own = node.options().parameters;
   const std::string taken =
       differing_flags(with_given_options(node.parameters(), node.options()), own);
   if (!taken.empty()) node.log().info("using the cluster's " + taken + " instead of the default");

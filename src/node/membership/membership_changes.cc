@@ -26,6 +26,15 @@ bool waits_for_room(const LocalNode& node) {
          !why_no_room(*self, node.options().fitting_bytes, members, node.slot().current()).empty();
 }
 
+// Leases that rest on one kernel need a majority of the voters there (R7, R12.5). So their holders
+// learn of a new member before it can vote, and a leader that may have moved changes nothing.
+bool leases_allow(Instant now, const LocalNode& node, const consensus::Configuration& next) {
+  const consensus::Replica& replica = node.replica();
+  const bool promotes = next.voters() > replica.latest().voters();
+  if (promotes && node.stable() < replica.committed_configuration_index()) return false;
+  return node.leases().leader().may_replace(now, node.id());
+}
+
 }  // namespace
 
 void Membership::on_leader_change(Instant now, bool begins) {
@@ -36,7 +45,7 @@ void Membership::on_leader_change(Instant now, bool begins) {
 }
 
 void Membership::beat_changes(Instant now, Submit submit) {
-  if (!node_.leases().has_usable_clock() || node_.options().non_voting || node_.is_copy() ||
+  if (!node_.clock_trusted() || node_.options().non_voting || node_.is_copy() ||
       admission_.surplus_voter(now, node_.replica()) == node_.id()) {
     begin_hand_over(now, NodeId());
   }
@@ -114,6 +123,7 @@ void Membership::manage(Instant now) {
   // The member to be removed may still serve reads under a lease from this leader
   // (docs/internals/read-leases.md R7).
   if (!node_.leases().may_remove(now, removed)) next.reset();
+  if (next && !leases_allow(now, node_, *next)) next.reset();
   const NodeId losing = removed ? removed : demoted;
   RAM_CHECK(losing != node_.id());  // a leader hands over first
   if (!next || !losing) removal_.drop();

@@ -1,6 +1,7 @@
 #include "node/membership/succession.h"
 
 #include <algorithm>
+#include <chrono>
 #include <optional>
 #include <utility>
 
@@ -25,7 +26,7 @@ void Succession::on_asked_to_lead(Instant now, NodeId from) {
   if (const consensus::Server* const server = node_.replica().latest().find(from)) {
     predecessors_[incarnation_of(*server)] = now + node_.timeouts().handover_memory;
   }
-  if (node_.leases().has_usable_clock()) return;
+  if (node_.clock_trusted()) return;
   // A second request means that the leadership goes round among nodes with bad clocks.
   const Duration memory = node_.timeouts().handover_memory;
   if (std::exchange(last_asked_, now) > now - memory) next_unproven_ = now + memory;
@@ -34,7 +35,7 @@ void Succession::on_asked_to_lead(Instant now, NodeId from) {
 // A leader that distrusts its clock needs a successor that trusts its own, or the successor would
 // have to hand over again. A request for a lease proves that. A leader that is leaving accepts any.
 bool Succession::needs_proof_of_clock(NodeId member) const {
-  return !departure_.begun() && !node_.leases().has_usable_clock() &&
+  return !departure_.begun() && !node_.clock_trusted() &&
          !node_.leases().leader().wants_lease(member);
 }
 
@@ -57,20 +58,35 @@ const char* Succession::hindrance(Instant now, const consensus::Server& server) 
   if (!takes_no_lease(server.description)) {
     return "has a clock that misbehaved, as the leader's did";
   }
-  // A voter with --no-read-lease never gives the proof. It is still the last resort, because a
+  // A voter that takes no lease never gives the proof. It is still the last resort, because a
   // leader with a bad clock waits for a dead lease holder for ever.
   if (now >= next_unproven_) return nullptr;
-  return "has --no-read-lease, so its clock cannot be judged, and the leader's clock misbehaved; "
+  return "takes no read lease, so its clock cannot be judged, and the leader's clock misbehaved; "
          "restart the leader";
+}
+
+// Under a distant leader every write is slower, which local reads do not make up for.
+bool Succession::is_near_and_guarded(NodeId member) const {
+  constexpr Duration kNear = std::chrono::milliseconds(2);
+  if (!node_.leases().leader().wants_lease(member)) return false;
+  const Duration round_trip = node_.round_trips().lowest_of(member);
+  if (round_trip == Duration::max()) return false;
+  const auto is_much_nearer = [&](const consensus::Server& other) {
+    return other.role == consensus::Role::kVoter && other.id != node_.id() &&
+           node_.round_trips().lowest_of(other.id) <= round_trip / 2;
+  };
+  return round_trip < kNear ||
+         std::ranges::none_of(node_.replica().latest().servers, is_much_nearer);
 }
 
 std::vector<Successor> Succession::successors(Instant now) const {
   std::vector<Successor> found;
   for (const consensus::Server& server : node_.replica().latest().servers) {
     if (!may_lead(now, server)) continue;
-    int rank = avoids_leading(server.description) ? 1 : 0;
+    int rank = is_near_and_guarded(server.id) ? 0 : 1;
+    if (avoids_leading(server.description)) rank += 2;
     // Among clocks that cannot be judged, that of a node that has handed over is the least trusted.
-    if (needs_proof_of_clock(server.id)) rank += is_predecessor(predecessors_, now, server) ? 4 : 2;
+    if (needs_proof_of_clock(server.id)) rank += is_predecessor(predecessors_, now, server) ? 8 : 4;
     const Duration round_trip = node_.round_trips().lowest_of(server.id);
     found.push_back({server.id, rank, round_trip == Duration::max() ? Duration() : round_trip});
   }
@@ -110,9 +126,13 @@ std::string Succession::why_not_by_request(Instant now, NodeId member) const {
 }
 
 bool Succession::should_yield_to(Instant now, NodeId member) const {
-  if (!node_.options().avoid_leading) return false;
   const consensus::Server* const server = node_.replica().latest().find(member);
-  if (server == nullptr || !may_lead(now, *server) || avoids_leading(server->description) ||
+  if (server == nullptr) return false;
+  // A voter whose only guard is one kernel is about to lose it, as this leader has.
+  const bool restores_leases = !node_.leases().is_guarded() && is_near_and_guarded(member) &&
+                               !takes_no_lease(server->description);
+  if (!node_.options().avoid_leading && !restores_leases) return false;
+  if (!may_lead(now, *server) || avoids_leading(server->description) ||
       node_.full_until().contains(member) || node_.slow_until().contains(member)) {
     return false;
   }

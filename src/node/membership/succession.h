@@ -36,7 +36,7 @@ class Succession {
   std::string why_not(Instant now, NodeId member) const;
   // The same for an operator's request, which must also respect --avoid-leading.
   std::string why_not_by_request(Instant now, NodeId member) const;
-  // Whether this leader has --avoid-leading, and should pass its leadership on to `member`.
+  // Whether this leader has --avoid-leading or no guard, and should hand over to `member`.
   bool should_yield_to(Instant now, NodeId member) const;
 
  private:
@@ -45,6 +45,7 @@ class Succession {
     return hindrance(now, server) == nullptr;
   }
   bool needs_proof_of_clock(NodeId member) const;
+  bool is_near_and_guarded(NodeId member) const;
 
   const LocalNode& node_;
   const Admission& admission_;

@@ -46,7 +46,7 @@ struct MemberDescription {
   size_t unapplied_limit = 0;
   bool is_limit_new = false;  // the operator has changed that option since it last set the limit
   // Not encoded for a non-voting node, whose text has no room for them.
-  bool no_read_lease = false;
+  bool no_read_lease = false;  // that option, or no guard but one kernel
   bool avoid_leading = false;
 
   bool operator==(const MemberDescription&) const = default;

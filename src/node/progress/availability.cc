@@ -48,7 +48,7 @@ void Availability::sample(Instant now) {
   watch_backpressure(now, elapsed);
   watch_probe(now, elapsed);
   if (is_starved()) hand_over(now, "is starved of CPU time");
-  if (node_.options().avoid_leading) yield_leadership(now);
+  if (node_.options().avoid_leading || !node_.leases().is_guarded()) yield_leadership(now);
   publish(now);
 }
 

@@ -38,7 +38,10 @@ void Availability::hand_over(Instant now, const char* why) {
 void Availability::yield_leadership(Instant now) {
   const std::string name = try_hand_over(
       now, [&](NodeId id) { return membership_.succession().should_yield_to(now, id); });
-  if (!name.empty()) node_.log().info("this leader has --avoid-leading, and hands over to " + name);
+  if (name.empty()) return;
+  const char* const why =
+      node_.options().avoid_leading ? "has --avoid-leading" : "can grant no read leases";
+  node_.log().info(std::string("this leader ") + why + ", and hands over to " + name);
 }
 
 // The successor must be better off, so leadership stays where it is when all nodes are starved.
@@ -143,9 +146,9 @@ void Availability::watch_leases(Instant now, Duration elapsed) {
       leases.withhold(id, now + std::max(remaining, timeouts.progress_gap_max));
     }
     const bool is_absent = member.progress.unanswered_for() >= timeouts.silence;
-    const bool grants_leases = node_.leases().times().on && !node_.leases().times().declined;
+    const bool grants_leases = node_.leases().times().on && node_.leases().is_guarded();
     const bool lacks_lease = grants_leases && !leases.leased(now, id) && !is_absent &&
-                             !takes_no_lease(description_of(id));
+                             (leases.wants_lease(id) || !takes_no_lease(description_of(id)));
     member.unleased_for = lacks_lease ? member.unleased_for + elapsed : Duration();
   }
 }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "node/peer/member_description.h"
 
 namespace ram::node {
 namespace {
@@ -30,20 +31,30 @@ bool same(const std::vector<NodeId>& ids, const Configuration& configuration, bo
   return count == ids.size();
 }
 
+bool runs_on(const lease::Kernel& kernel, const Configuration& members) {
+  const auto is_there = [&](const Server& server) { return kernel.has(incarnation_of(server)); };
+  return !members.servers.empty() && std::ranges::all_of(members.servers, is_there);
+}
+
 }  // namespace
 
-Leases::Leases(NodeId self, const lease::Times& times, ReadGate& gate, bool clock_trusted)
+Leases::Leases(NodeId self, const lease::Times& times, ReadGate& gate, bool clock_trusted,
+               lease::Kernel kernel)
     : self_(self),
       times_(times),
       gate_(gate),
+      kernel_(kernel),
       watch_(times),
       election_(times),
       follower_(times),
       leader_(self, times),
+      guard_(gate.witness().guard(/*is_one_kernel=*/false)),
       trusted_(clock_trusted) {
   if (!trusted_) leader_.distrust_clock();
   gate_.witness().allow_slew(watch_.share());
   gate_.set_lease_end(lease::kNoLease);
+  gate_.witness().adopt(guard_);
+  leader_.set_guarded(is_guarded());
 }
 
 Leases::~Leases() {
@@ -63,7 +74,31 @@ void Leases::on_described(Instant now) {
   publish(now);
 }
 
+// A lease that rests on one kernel ends before this node acknowledges a member from elsewhere.
+void Leases::follow_members(Instant now, const consensus::Replica& replica) {
+  configuration_changes_ = replica.configuration_changes();
+  is_one_kernel_ = runs_on(kernel_, replica.latest()) && runs_on(kernel_, replica.committed());
+  review_guard(now);
+}
+
+void Leases::on_other_clock(Instant now, NodeId sender) {
+  if (!kernel_.has(sender)) return;
+  has_seen_clone_ = true;
+  review_guard(now);
+}
+
+void Leases::review_guard(Instant now) {
+  const lease::Guard guard = gate_.witness().guard(is_one_kernel_ && !has_seen_clone_);
+  if (std::exchange(guard_, guard) == guard) return;
+  // The new guard does not vouch for the time before it began.
+  on_pause(now);
+  gate_.witness().adopt(guard_);
+  leader_.set_guarded(is_guarded());
+}
+
 void Leases::follow(Instant now, const consensus::Replica& replica) {
+  if (replica.configuration_changes() != configuration_changes_) [[unlikely]]
+    follow_members(now, replica);
   const bool leads = replica.is_leader();
   const bool installing = replica.installing();
   if (replica.term() == term_ && leads == led_ && installing == installing_) return;
@@ -101,6 +136,7 @@ void Leases::on_leader_news(Instant now, Term term, const LeaderNews& news) {
     round_ = std::max(round_, news.round);
   }
   if (!news.grant || !trusted_ || released_ || led_ || is_marked() || installing_) return;
+  if (!is_guarded()) return;
   if (follower_.accept(now, term, *news.grant)) publish(now);
 }
 
@@ -108,7 +144,7 @@ void Leases::on_member_news(Instant now, const consensus::Replica& replica, Node
                             const lease::MemberNews& news) {
   RAM_CHECK(replica.is_leader());
   leader_.on_news(now, from, news, replica.last());
-  if (gate_.witness().has_device()) is_calm_since_news_ = false;
+  if (gate_.witness().is_watching()) is_calm_since_news_ = false;
 }
 
 lease::ClockFinding Leases::look_at_clocks(const ClockReading& reading) {
@@ -201,8 +237,8 @@ MemberNews Leases::member_news(Instant now, const consensus::Replica& replica) {
   news.lease.time = now;
   news.lease.verified = replica.verified();
   news.lease.epoch = follower_.epoch();
-  news.lease.wants_lease = times_.on && !times_.declined && has_usable_clock() && !released_ &&
-                           !is_marked() && !replica.installing();
+  news.lease.wants_lease =
+      times_.on && is_guarded() && trusted_ && !released_ && !is_marked() && !replica.installing();
   return news;
 }
 
@@ -215,7 +251,7 @@ bool Leases::may_remove(Instant now, NodeId member) {
 
 void Leases::publish(Instant now) {
   Instant end = led_ ? leader_.ready_until() : follower_.end();
-  if (!trusted_ || times_.declined || is_marked()) end = lease::kNoLease;
+  if (!trusted_ || !is_guarded() || is_marked()) end = lease::kNoLease;
   if (end == published_) return;
   if (end < published_) complete_ = std::max(complete_, std::min(published_, now));
   published_ = end;
@@ -231,7 +267,7 @@ void Leases::check_invariants() const {
   // Readers never rely on a longer lease than this node has in its present role.
   RAM_CHECK(gate_.lease_end() <= (led_ ? leader_.ready_until() : follower_.end()));
   // R5.7, R12.3 and section 7.
-  if (is_marked() || !trusted_) RAM_CHECK(published_ == lease::kNoLease);
+  if (is_marked() || !trusted_ || !is_guarded()) RAM_CHECK(published_ == lease::kNoLease);
   // R2, R5.4 and R5.5.
   if (installing_ || released_) RAM_CHECK(follower_.end() == lease::kNoLease);
 }

@@ -18,6 +18,7 @@
 #include "lease/clock_watch.h"
 #include "lease/election_wait.h"
 #include "lease/follower_lease.h"
+#include "lease/kernel.h"
 #include "lease/leader_lease.h"
 #include "node/peer/peer_message.h"
 #include "node/reads/read_gate.h"
@@ -26,7 +27,8 @@ namespace ram::node {
 
 class Leases {
  public:
-  Leases(NodeId self, const lease::Times& times, ReadGate& gate, bool clock_trusted);
+  Leases(NodeId self, const lease::Times& times, ReadGate& gate, bool clock_trusted,
+         lease::Kernel kernel);
   ~Leases();  // closes the gate
   Leases(const Leases&) = delete;
 
@@ -35,7 +37,7 @@ class Leases {
   // This node has resumed from its disk, and counts as marked until it is described (R12).
   void resume(Instant now);
   void on_described(Instant now);
-  // The engine was called: its term, its state and the log's installing may be others.
+  // The engine was called: its term, its state, its members and the log's installing may be others.
   void follow(Instant now, const consensus::Replica& replica);
   void on_vote(Instant now, NodeId from, const consensus::RequestVoteResult& result, Duration quiet,
                bool is_described);
@@ -50,10 +52,14 @@ class Leases {
   bool clock_trusted() const { return trusted_; }
   // The virtual machine may have been paused: nothing from before `now` carries a lease.
   void on_pause(Instant now);
-  // False: this node wants no lease, and should not lead. Without leases, no device matters.
-  bool has_usable_clock() const {
-    return trusted_ && !(times_.on && gate_.witness().is_unreliable());
-  }
+  // `sender` has sent a time that this node's clock cannot have shown. If its id names this kernel,
+  // the two are clones of one memory snapshot, and one kernel is no guard any more.
+  void on_other_clock(Instant now, NodeId sender);
+  // What the witness knows may have changed.
+  void review_guard(Instant now);
+  lease::Guard guard() const { return guard_; }
+  // Only a guarded node holds or grants leases.
+  bool is_guarded() const { return guard_ != lease::Guard::kNone; }
   // We are about to leave: gives our lease back, and takes none again (R5.4).
   void release(Instant now);
   // A marked node holds no lease, and is not ready as leader (R5.7).
@@ -84,6 +90,7 @@ class Leases {
   const lease::Times& times() const { return times_; }
   const lease::LeaderLease& leader() const { return leader_; }
   lease::LeaderLease& leader() { return leader_; }
+  bool was_granted() const { return follower_.was_granted(); }  // in this term
   Instant lease_end() const { return gate_.lease_end(); }
   // Until when this node has every acknowledged write in memory (R11); kNoLease: not known.
   Instant complete_until(Instant now) const;
@@ -91,6 +98,7 @@ class Leases {
   void check_invariants() const;
 
  private:
+  void follow_members(Instant now, const consensus::Replica& replica);
   void doubt_clock(Instant sound_until, Instant now);
   void publish(Instant now);
   bool is_marked() const;
@@ -99,6 +107,7 @@ class Leases {
   const NodeId self_;
   const lease::Times times_;
   ReadGate& gate_;
+  const lease::Kernel kernel_;
   lease::ClockWatch watch_;
   lease::Quiet quiet_;
   lease::ElectionWait election_;
@@ -106,6 +115,10 @@ class Leases {
   lease::LeaderLease leader_;
   lease::Membership membership_;
   Term term_;
+  uint64_t configuration_changes_ = 0;  // of the replica, when is_one_kernel_ was judged
+  lease::Guard guard_;
+  bool is_one_kernel_ = false;
+  bool has_seen_clone_ = false;
   bool led_ = false;
   bool installing_ = false;
   bool trusted_;

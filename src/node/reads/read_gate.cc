@@ -11,6 +11,7 @@ ReadGate::ReadGate()
       cells_(*table_) {}
 
 Instant ReadGate::lease_end_if_calm() const {
+  if (lease_end() == lease::kNoLease) return lease::kNoLease;  // saves reading a slow device
   return witness_.is_calm() ? lease_end() : lease::kNoLease;
 }
 

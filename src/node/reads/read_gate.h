@@ -53,7 +53,7 @@ class ReadGate {
   // The lease holds while a clock reading taken afterwards is less. There is none after a pause of
   // the virtual machine (section 7). Requires: the read has begun.
   Instant take_lease() const {
-    if (witness_.has_device()) [[unlikely]]
+    if (witness_.is_watching()) [[unlikely]]
       return lease_end_if_calm();
     return lease_end();
   }

@@ -10,6 +10,8 @@ using Kind = lease::ClockFinding::Kind;
 
 // An overloaded machine has many pauses in a row.
 constexpr Duration kBetweenPauses = std::chrono::seconds(10);
+// A guard comes and goes while members join or restart, and a leader without one may hand over.
+constexpr Duration kSettling = std::chrono::seconds(1);
 
 bool is_time_to_repeat(Instant& said, Instant now) {
   if (said != Instant::min() && now - said < kBetweenPauses) return false;
@@ -33,7 +35,29 @@ std::string misbehaviour(const lease::ClockFinding& found) {
   }
 }
 
+std::string why_unguarded(const lease::PauseWitness& witness) {
+  const lease::PauseDevices& devices = witness.devices();
+  if (!witness.is_unreliable() || devices.evidence == lease::Evidence::kNone) {
+    return "this node would not notice a pause of its machine. " + devices.cure;
+  }
+  return "the clock device " + devices.description +
+         " is unreliable: " + std::to_string(lease::PauseWitness::kPausesInARowMax) +
+         " checks in a row failed, were slow or showed a pause. The node uses it again after a "
+         "minute without that; check the host's clock and load, and --clock-drift";
+}
+
 }  // namespace
+
+std::string describe_guard(const LocalNode& node, const lease::PauseWitness& witness) {
+  const lease::Guard guard =
+      node.has_replica() ? node.leases().guard() : witness.guard(/*is_one_kernel=*/false);
+  if (guard == lease::Guard::kOneKernel)
+    return "none; not needed while all members share this machine";
+  if (guard != lease::Guard::kNone) return witness.devices().description;
+  // Without members, it does not know yet whether they share its machine.
+  if (!node.has_replica() || !node.leases().times().on) return "none";
+  return "none, so reads ask the leader: " + why_unguarded(witness);
+}
 
 void ClockReport::say(Instant now, const lease::ClockFinding& found, Duration lease_length,
                       Log& log) {
@@ -70,14 +94,22 @@ void ClockReport::say_paused(Instant now, const lease::Pause& pause, Log& log) {
               "; the node has not used its read lease since, and asks for a new one");
 }
 
-void ClockReport::follow_witness(const lease::PauseWitness& witness, Log& log) {
-  if (std::exchange(is_unreliable_, witness.is_unreliable()) == witness.is_unreliable()) return;
-  if (!is_unreliable_) return log.info("the clock device works again");
-  log.warning("the clock device " + witness.description() +
-              " is unreliable: " + std::to_string(lease::PauseWitness::kPausesInARowMax) +
-              " checks in a row failed, were slow or showed a pause. Until it recovers, this node "
-              "reads through the leader, and hands over leadership; check the host's clock and "
-              "load, and --clock-drift");
+void ClockReport::follow_reads(Instant now, NoLease why, const LocalNode& node,
+                               const lease::PauseWitness& witness) {
+  if (std::exchange(why_, why) != why) why_since_ = now;
+  if (why == said_ || now - why_since_ < kSettling || !node.clock_trusted()) return;
+  if (why == NoLease::kClock) {
+    node.log().warning("reads ask the leader, because " + why_unguarded(witness));
+  } else if (why == NoLease::kLeaderHasNone) {
+    node.log().warning(
+        "reads ask the leader, because the leader cannot rely on its clock, and grants no read "
+        "leases; `ram status` at the leader gives the cure");
+  } else if (why == NoLease::kHolds) {
+    node.log().info("reads are local again; clock device: " + describe_guard(node, witness));
+  } else {
+    return;
+  }
+  said_ = why;
 }
 
 void ClockReport::say_stalled(Instant now, const std::string& name, Duration missed, Log& log) {
@@ -86,11 +118,9 @@ void ClockReport::say_stalled(Instant now, const std::string& name, Duration mis
                 [now](const auto& said) { return now - said.second >= kBetweenPauses; });
   if (!stall_said_.try_emplace(name, now).second) return;
   log.warning("the clock of " + name + " stood still for about " + in_ms(missed) +
-              ", by this node's clock: its virtual machine was probably paused. Unless a clock "
-              "device showed that to " +
-              name +
-              ", local reads may have been stale; see its log "
-              "and docs/operating/virtual-machines.md");
+              ", by this node's clock: its virtual machine was probably paused. If that node "
+              "assumed that it needs no clock device, local reads may have been stale; see `ram "
+              "status` there, and docs/operating/virtual-machines.md");
 }
 
 }  // namespace ram::node

@@ -11,6 +11,7 @@
 #include "node/peer/member_description.h"
 #include "node/persistence/disk_reports.h"
 #include "node/persistence/persistence.h"
+#include "node/report/clock_report.h"
 #include "node/report/text.h"
 #include "ram/version.h"
 
@@ -73,6 +74,13 @@ const char* describe_pending_disk(const LocalNode& node) {
   return is_full ? "its disk to have room for a snapshot" : "its disk to save the first snapshot";
 }
 
+// No message says so. A leader with --no-read-lease has the same mark, but it grants leases.
+bool has_unguarded_leader(const LocalNode& node) {
+  const consensus::Server* const leader = node.replica().latest().find(node.leader());
+  return leader != nullptr && takes_no_lease(leader->description) &&
+         node.leases().guard() != lease::Guard::kOneKernel && !node.leases().was_granted();
+}
+
 }  // namespace
 
 NodeStatus Reporter::status(Instant now, bool is_called_as_shard) const {
@@ -131,8 +139,7 @@ NodeStatus Reporter::figures(Instant now) const {
   report_disks(node_, now, status);
   status.lease_reason = why_no_lease(now);
   status.clock_distrusted = !node_.clock_trusted();
-  status.clock_guard = gate_.witness().description();
-  if (gate_.witness().is_unreliable()) status.clock_guard += ", which is unreliable now";
+  status.clock_guard = describe_guard(node_, gate_.witness());
   if (!node_.has_replica()) {
     status.waiting_for = membership_.joining().refusal().empty()
                              ? membership_.founding().waiting_for(now)
@@ -287,14 +294,16 @@ std::string Reporter::why_not_gone(Instant now) const {
 
 NoLease Reporter::why_no_lease(Instant now) const {
   if (!node_.has_replica()) return NoLease::kJoining;
-  if (!node_.leases().times().on || node_.leases().times().declined) return NoLease::kOff;
+  if (!node_.leases().times().on) return NoLease::kOff;
   if (now < node_.leases().lease_end()) return NoLease::kHolds;
-  if (!node_.leases().has_usable_clock()) return NoLease::kClock;
+  if (!node_.clock_trusted()) return NoLease::kClock;
   if (node_.replica().installing()) return NoLease::kInstalling;
   if (node_.replica().latest().find(node_.id()) == nullptr) return NoLease::kJoining;
   if (!node_.leader() || node_.no_quorum(now)) return NoLease::kNoLeader;
+  if (!node_.leads() && node_.options().no_read_lease) return NoLease::kNotAsked;
+  if (!node_.leases().is_guarded()) return NoLease::kClock;
   if (!node_.leads()) {
-    return node_.options().no_read_lease ? NoLease::kNotAsked : NoLease::kNotGranted;
+    return has_unguarded_leader(node_) ? NoLease::kLeaderHasNone : NoLease::kNotGranted;
   }
   return node_.replica().barrier_committed() ? NoLease::kNoMajority : NoLease::kNotReady;
 }

@@ -68,6 +68,7 @@ class Reporter {
                   const StatusReport& report);
   void on_message(Instant now, const Peer& from, const Heading& heading,
                   const ResourceReport& report);
+  NoLease why_no_lease(Instant now) const;
 
  private:
   // The other members, as a node without a quorum sees them.
@@ -98,7 +99,6 @@ class Reporter {
   void add_fleet_notes(Instant now, const NodeStatus& status, std::vector<Finding>& found) const;
   void share_resources(Instant now);
   void add_candidates(Instant now, std::vector<Member>& members) const;
-  NoLease why_no_lease(Instant now) const;
   NoLease why_no_lease(Instant now, NodeId member) const;
   void report_delays(Instant now, NodeStatus& status) const;
   void report_health(NodeStatus& status) const;

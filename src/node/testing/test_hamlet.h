@@ -221,6 +221,7 @@ class Hamlet {
     options.parameters.failover_after = 100ms;
     options.seed = last_id_;
     options.limits = limits_;
+    house.gate.witness().attach({.evidence = lease::Evidence::kSteady});
     house.core = std::make_unique<NodeCore>(options, house.slot, house.gate, *house.audience,
                                             *house.watches, clock_, house, log_);
     house.core->start(now_);

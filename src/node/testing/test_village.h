@@ -83,6 +83,7 @@ class Village {
     house.slot =
         std::make_unique<store::StoreSlot>(std::make_unique<store::Store>(house.hash_seed));
     house.gate = std::make_unique<ReadGate>();
+    house.gate->witness().attach({.evidence = lease::Evidence::kSteady});
     house.audience = std::make_shared<channels::Subscriptions>();
     house.watches = std::make_shared<changes::Watches>(size_t{1} << 20);
     house.owners = std::make_shared<owners::Owners>([this] { return now_; }, [] {});
