@@ -37,10 +37,9 @@ def guard_of(node):
     return node.connect().status("clock_guard")
 
 
-def opening(node, device, more=""):
+def opening(node, device):
     """What a process in the unit's sandbox gets when it opens the device: "opened", or an error."""
     DROP_INS.mkdir(parents=True, exist_ok=True)
-    (DROP_INS / "more.conf").write_text(more, "ascii")
     (DROP_INS / "open.conf").write_text(
         f"[Service]\nExecStartPre=/bin/sh -c '(: <{device} && echo opened) >/run/ram/n1/said 2>&1;"
         " true'\n", "ascii")
@@ -54,13 +53,13 @@ def in_the_unit():
     node = units.Node(1)
     with stand_ins():
         began = sh("date +%s.%6N")
-        assert "vmclock" not in guard_of(node)
+        assert "share this machine" in guard_of(node)
         complaints = sh(f"journalctl --since @{began} --quiet _PID=1 --priority warning")
         expect(complaints, "")
 
         VMCLOCK.touch(0o600)  # as the kernel makes it
         VMCLOCK.write_bytes(PAGE)
-        expect(guard_of(node).split()[0], str(VMCLOCK))
+        expect(opening(node, VMCLOCK), "opened")
 
         make_misc_device("600")
         expect(opening(node, VMCLOCK), "opened")
@@ -68,13 +67,10 @@ def in_the_unit():
 
         # No driver has this number, so a permitted open gets as far as "No such device".
         sh(f"""modprobe ptp
-               mknod --mode 444 /dev/ptp0 c "$(awk '$2 == "ptp" {{print $1}}' /proc/devices)" 0
+               mknod --mode 600 /dev/ptp0 c "$(awk '$2 == "ptp" {{print $1}}' /proc/devices)" 0
                ln -s ptp0 {HOST_CLOCK}""")
-        lines = compose.printed("virtual-machines.md", r"^```ini\n((?:.+\n)+?)```")
-        assert opening(node, HOST_CLOCK).startswith("No such file")
-        expect(opening(node, HOST_CLOCK, lines), "No such device or address")
-        expect(opening(node, HOST_CLOCK, lines.replace("char-ptp", "char-rtc")),
-               "Operation not permitted")
+        expect(opening(node, HOST_CLOCK), "No such device or address")
+        assert opening(node, "/dev/ptp0").startswith("No such file")
 
 
 def in_a_container():
