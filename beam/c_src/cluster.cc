@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "api/server_port.h"
-#include "base/lease_reason.h"
 #include "base/memory_room.h"
 #include "beam/c_src/instance.h"
 #include "beam/c_src/nifs.h"
@@ -105,8 +104,11 @@ void count_serving_as_joined(NodeStatus& node) {
   constexpr uint64_t kUsualLagMax = 1'024;  // entries
   const bool keeps_up =
       node.role == NodeRole::kStandby && node.commit <= node.applied + kUsualLagMax;
+  const bool asks_leader = node.lease_reason == NoLease::kNotAsked ||
+                           node.lease_reason == NoLease::kLeaderHasNone ||
+                           (node.lease_reason == NoLease::kClock && !node.clock_distrusted);
   const bool serves = node.lease || (node.lease_reason == NoLease::kOff && node.waits_for_disk) ||
-                      (reads_through_leader(node) && keeps_up);
+                      (asks_leader && keeps_up);
   if (node.state != NodeState::kJoining || !serves) return;
   node.state = NodeState::kOk;
   std::erase_if(node.reasons,

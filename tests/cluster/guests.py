@@ -99,8 +99,8 @@ class Case(unittest.TestCase):
         """Starts a node in each guest, on loopback."""
         peers = nodes.free_ports(len(guests))
         join = [f"127.0.0.1:{port}" for port in peers]
-        cluster = [guest.start(self.nodes.add(f"n{number}", *nodes.free_ports(1), peer, join, flags))
-                   for number, (guest, peer) in enumerate(zip(guests, peers), start=1)]
+        cluster = [guest.start(self.nodes.add(f"n{i}", *nodes.free_ports(1), peer, join, flags))
+                   for i, (guest, peer) in enumerate(zip(guests, peers), start=1)]
         return [node.wait_ok() for node in cluster]
 
 

@@ -2,6 +2,7 @@
 (docs/operating/virtual-machines.md). test_pauses.py pauses them."""
 
 import re
+import shutil
 import signal
 import unittest
 
@@ -75,6 +76,11 @@ class Platforms(guests.Case):
                 self.assertEqual((status["reads_local"], status["reads_asked"] > 0), (0, True))
                 self.assertRegex(status["clock_guard"], f"^none, so {ASKS}.*{cure}")
                 node.kill()
+
+    def test_the_machine_of_the_unguarded_suites_is_unguarded(self):
+        guest = self.guest()
+        shutil.rmtree(guest.root)
+        self.assertEqual(self.cluster_on([guest])[0].status()["lease_reason"], "clock")
 
     def test_vmclock_guards_only_while_the_clock_source_is_tsc(self):
         node = self.alone_on({"vmclock": True, "source": "tsc"})
@@ -175,7 +181,7 @@ class MixedClusters(guests.Case):
 
         def stays():
             term = guarded.status()["term"]
-            guests.let_run(guarded, 3000)
+            guests.let_run(guarded, 5000)  # a voter without a lease is reported after 4 s
             self.assertEqual((guarded.status()["role"], guarded.status()["term"]), ("leader", term))
             self.assertEqual([node.status()["health"] for node in cluster], ["ok"] * 3)
         nodes.without_election(cluster, stays)

@@ -135,7 +135,7 @@ class StaleReads(GuestTest):
         with unittest.mock.patch.dict(nodes.ENVIRONMENT, RAM_PASSWORD_FILE=password_file):
             address = f"{witness.place.client_host}:6379"
             self.assertRegex(nodes.run("status", address)[1],
-                             r"\nclock +device: none; not needed.*; a member's clock stood still \d+ time")
+                             r"\nclock +device: none; .*; a member's clock stood still \d+ time")
             status = json.loads(nodes.run("status", address, "--json")[1])["status"]
         self.assertEqual(status["clock_guard"], "none; not needed, by --clock-device none")
         self.assertNotIn(ASKS, witness.log())

@@ -1,6 +1,7 @@
 // For LD_PRELOAD: makes a process look like a guest of a hypervisor. GUEST_ROOT names a directory,
 // whose files replace the clock devices and what /proc and /sys say about the platform. Its file
-// `clocks` holds a `Clocks`, and any descriptor's clock is the host's.
+// `clocks` holds a `Clocks`, and any descriptor's clock is the host's. If GUEST_ROOT does not
+// exist, nothing is known about the machine, so no node is guarded.
 #include <dirent.h>
 #include <fcntl.h>
 #include <sys/mman.h>
@@ -56,7 +57,8 @@ const Clocks& clocks() {
     const char* const root = std::getenv("GUEST_ROOT");
     const auto directory = ::syscall(SYS_openat, AT_FDCWD, root, O_RDONLY);
     const auto file = static_cast<int>(::syscall(SYS_openat, directory, "clocks", O_RDONLY));
-    const void* const page = ::mmap(nullptr, sizeof(Clocks), PROT_READ, MAP_SHARED, file, 0);
+    const int sharing = file < 0 ? MAP_PRIVATE | MAP_ANONYMOUS : MAP_SHARED;
+    const void* const page = ::mmap(nullptr, sizeof(Clocks), PROT_READ, sharing, file, 0);
     if (page == MAP_FAILED) std::abort();
     ::close(file);
     ::close(static_cast<int>(directory));

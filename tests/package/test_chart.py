@@ -126,6 +126,11 @@ class Chart(unittest.TestCase):
     def test_the_manifests_are_current(self):
         subprocess.run([ROOT / "deploy/generate", "--check"], check=True)
 
+    def test_the_manuals_line_for_machines_that_are_never_paused(self):
+        page = (ROOT / "docs/operating/virtual-machines.md").read_text("utf-8")
+        release = Release(re.search(r"`--set (\S+)`", page)[1])
+        self.assertEqual(release.variables["RAM_CLOCK_DEVICE"], "none")
+
     def test_values_that_cannot_work_are_refused(self):
         for values, complaint in REFUSED.items():
             with self.subTest(values):

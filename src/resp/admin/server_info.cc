@@ -11,7 +11,6 @@
 
 #include "base/ascii.h"
 #include "base/eviction_policy.h"
-#include "base/lease_reason.h"
 #include "base/text.h"
 #include "resp/admin/health.h"
 #include "resp/admin/metrics.h"
@@ -93,7 +92,8 @@ void persistence(const Told& told, Lines lines) {
 void replication(const Told& told, Lines lines) {
   const NodeStatus& node = told.source.node;
   if (const ShardNode* const master = told.topology.other_master()) {  // --redis-roles leader
-    const int64_t silence_ms = reads_through_leader(node) ? 0 : node.age_ms;
+    // A node with --no-read-lease gives that reason only while it hears its leader.
+    const int64_t silence_ms = node.lease_reason == NoLease::kNotAsked ? 0 : node.age_ms;
     lines.add("role", "slave")
         .add("master_host", master->host)
         .add("master_port", master->port)
