@@ -71,14 +71,15 @@ a_vm_without_a_lease_asks_the_leader(Config) ->
     ?assertMatch(#{lease := false, reads_asked := After} when After >= Before + 20,
                  status(Throttled)).
 
-%% Only the addresses and the secret differ from the page.
+%% Only the addresses and the variables differ from the page.
 settings(More, Config) ->
     {match, [Text]} = re:run(ram_test:page("embedding/fleet.md"), "% sys.config.src\n(.*)\n",
                              [{capture, [1], list}]),
     {ok, Tokens, _} = erl_scan:string(Text),
     {ok, [{ram, Printed}]} = erl_parse:parse_term(Tokens),
     maps:merge((maps:from_list(Printed))#{join := [proplists:get_value(join, Config)],
-                                          port := ram_test_proxy:free_port(), secret := ?SECRET},
+                                          port := ram_test_proxy:free_port(), secret := ?SECRET,
+                                          clock_device := "auto"},
                More).
 
 start(Name, More, Config) ->

@@ -69,7 +69,8 @@ class RAM_EXPORT Lock {
   bool holds_in(const Moment& moment) const;
 
   // False once the lock is lost or released. Does not block. A holder whose node is partitioned
-  // sees false before anybody else can get the lock; see Owner::holds.
+  // sees false before anybody else can get the lock. After a pause of a virtual machine, it can be
+  // wrongly true until a Node::fence() has succeeded; see Owner::holds.
   bool holds() const { return owner_ && owner_->holds(); }
   // Returns a token on which a stop is requested when the lock is lost: the node is partitioned or
   // stops, or somebody deletes or overwrites the key. A std::stop_callback runs on the node's

@@ -41,8 +41,10 @@ class RAM_EXPORT Owner {
   // destructor waits for it, so do not hold a lock that it takes.
   ~Owner();
 
-  // Returns whether this owner still holds its keys. Once false, it stays false. Does not block. It
-  // checks a clock, so the answer is correct even if the process has just resumed from a pause.
+  // Returns whether this owner still holds its keys. Once false, it stays false. It waits for no
+  // other node. It checks a clock, so it is right after a pause of the process. After a pause of a
+  // virtual machine it can be wrongly true, unless the node uses the host's clock. To be certain on
+  // every platform, call it after a Node::fence() that succeeds.
   bool holds() const;
 
   // From now on, a write through this node counts as this owner's own only if it names the owner:

@@ -10,7 +10,6 @@ void FollowerLease::enter(Term term) {
   if (term == term_) return;
   RAM_CHECK(term > term_);
   term_ = term;
-  was_granted_ = false;
   drop();
 }
 
@@ -21,7 +20,6 @@ bool FollowerLease::accept(Instant now, Term of, const Grant& grant) {
     return false;
   }
   end_ = std::max(end_, grant.member_time + grant.length);
-  was_granted_ = true;
   return true;
 }
 

@@ -44,14 +44,12 @@ class FollowerLease {
   // Valid while our clock shows less.
   Instant end() const { return end_; }
   Epoch epoch() const { return epoch_; }
-  bool was_granted() const { return was_granted_; }  // in this term
 
  private:
   Times times_;
   Term term_;
   Instant end_ = kNoLease;
   Epoch epoch_;
-  bool was_granted_ = false;
 };
 
 }  // namespace ram::lease

@@ -35,7 +35,7 @@ Guard PauseWitness::guard(bool is_one_kernel) const {
 }
 
 void PauseWitness::adopt(Guard guard) {
-  is_watching_.store(guard == Guard::kDevice && has_device(), std::memory_order_relaxed);
+  is_watching_.store(guard == Guard::kDevice && has_device(), std::memory_order_release);
 }
 
 std::optional<PauseWitness::Sample> PauseWitness::sample() const {

@@ -71,8 +71,8 @@ class PauseWitness {
   // ---- any thread ----
 
   // Whether a lease depends on a device now.
-  // relaxed: it changes before a ReadGate::barrier() that precedes any lease of the new guard.
-  bool is_watching() const { return is_watching_.load(std::memory_order_relaxed); }
+  // acquire: pairs with adopt(), so a lease of the former guard is seen to be void.
+  bool is_watching() const { return is_watching_.load(std::memory_order_acquire); }
   // True: there was no pause since the last look. Load the lease after this call, so that a lease
   // which that look has voided is not seen.
   bool is_calm() const { return !is_watching() || (marker_agrees() && host_clock_agrees()); }

@@ -43,10 +43,14 @@ std::optional<Duration> time_of_clock(clockid_t clock) {
 
 // How to get a device. Empty: the platform has none.
 std::string way_to_a_device(MachineKind machine, const std::vector<std::string>& host_clocks) {
-  if (!host_clocks.empty()) return "let this process read /dev/" + host_clocks.front();
+  // The systemd units and the manual's containers have a host's clock only under this name.
+  const std::string link = machine == MachineKind::kVmware ? "/dev/ptp_vmw" : "/dev/ptp_kvm";
+  if (!host_clocks.empty()) {
+    return "let this process read /dev/" + host_clocks.front() + " or its link " + link;
+  }
   if (machine == MachineKind::kHyperV) return {};
   if (machine == MachineKind::kVmware) {
-    return "add a Precision Clock to the machine, let this process read /dev/ptp_vmw";
+    return "add a Precision Clock to the machine, let this process read " + link;
   }
   const int file = ::open(kVmclockPath, kDeviceFlags);
   const bool is_forbidden = file < 0 && (errno == EACCES || errno == EPERM);
@@ -54,7 +58,7 @@ std::string way_to_a_device(MachineKind machine, const std::vector<std::string>&
   if (is_forbidden && has_tsc_clock_source()) {
     return std::string("let this process read ") + kVmclockPath;
   }
-  return "run `modprobe ptp_kvm` on a KVM guest, let this process read /dev/ptp_kvm";
+  return "run `modprobe ptp_kvm` on a KVM guest, let this process read " + link;
 }
 
 std::string cure_for(MachineKind machine, const std::vector<std::string>& host_clocks) {

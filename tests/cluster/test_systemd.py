@@ -21,7 +21,7 @@ NOT_HERE = "192.0.2.1"  # reserved for documentation; only bind() sees it
 class Service(unittest.TestCase):
     def setUp(self):
         self.nodes = self.enterContext(nodes.Nodes())
-        unit = configparser.ConfigParser(interpolation=None)
+        unit = configparser.ConfigParser(interpolation=None, strict=False)
         unit.read(UNIT)
         self.unit = unit["Service"]
 
@@ -61,7 +61,7 @@ class Service(unittest.TestCase):
                        check=True, capture_output=True)
 
     def test_the_template_differs_from_the_unit_only_in_its_paths(self):
-        template = configparser.ConfigParser(interpolation=None)
+        template = configparser.ConfigParser(interpolation=None, strict=False)
         template.read(UNIT.with_stem("ram@"))
         self.assertEqual(dict(template["Service"]), dict(self.unit) | {
             "execstart": "/usr/bin/ram serve --config /etc/ram/%i.toml",

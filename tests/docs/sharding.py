@@ -149,7 +149,7 @@ class Scene(scenes.Scene):
         for name in ("n1", "n2", "n3", "n4"):
             self._certify(name)
         pathlib.Path("/etc/ram/shared.toml").write_text(SHARED_SETTINGS)
-        unit = configparser.ConfigParser(interpolation=None)
+        unit = configparser.ConfigParser(interpolation=None, strict=False)
         unit.read(marks.ROOT / "packaging/debian/ram@.service")
         start = (f'mkdir -p /var/lib/{unit["Service"]["StateDirectory"]}; '
                  + unit["Service"]["ExecStart"].removeprefix("/usr/bin/"))

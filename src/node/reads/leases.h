@@ -90,7 +90,6 @@ class Leases {
   const lease::Times& times() const { return times_; }
   const lease::LeaderLease& leader() const { return leader_; }
   lease::LeaderLease& leader() { return leader_; }
-  bool was_granted() const { return follower_.was_granted(); }  // in this term
   Instant lease_end() const { return gate_.lease_end(); }
   // Until when this node has every acknowledged write in memory (R11); kNoLease: not known.
   Instant complete_until(Instant now) const;

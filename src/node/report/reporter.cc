@@ -74,13 +74,6 @@ const char* describe_pending_disk(const LocalNode& node) {
   return is_full ? "its disk to have room for a snapshot" : "its disk to save the first snapshot";
 }
 
-// No message says so. A leader with --no-read-lease has the same mark, but it grants leases.
-bool has_unguarded_leader(const LocalNode& node) {
-  const consensus::Server* const leader = node.replica().latest().find(node.leader());
-  return leader != nullptr && takes_no_lease(leader->description) &&
-         node.leases().guard() != lease::Guard::kOneKernel && !node.leases().was_granted();
-}
-
 }  // namespace
 
 NodeStatus Reporter::status(Instant now, bool is_called_as_shard) const {
@@ -303,7 +296,9 @@ NoLease Reporter::why_no_lease(Instant now) const {
   if (!node_.leads() && node_.options().no_read_lease) return NoLease::kNotAsked;
   if (!node_.leases().is_guarded()) return NoLease::kClock;
   if (!node_.leads()) {
-    return has_unguarded_leader(node_) ? NoLease::kLeaderHasNone : NoLease::kNotGranted;
+    const MemberStatus* const leader = view_.leaders_status_of(now, node_.leader());
+    const bool grants_none = leader != nullptr && leader->lease_reason == NoLease::kClock;
+    return grants_none ? NoLease::kLeaderHasNone : NoLease::kNotGranted;
   }
   return node_.replica().barrier_committed() ? NoLease::kNoMajority : NoLease::kNotReady;
 }

@@ -403,7 +403,7 @@ constexpr Metric kMetrics[] = {
      .of_node = field<&NodeStatus::age_ms>},
     {.name = "lease_reason", .measure = Measure::kText,
      .help = "Why this node holds no lease: off, clock, joining, installing, no-leader, not-ready, "
-             "no-majority, not-granted, not-asked (--no-read-lease).",
+             "no-majority, not-granted, not-asked (--no-read-lease), leader-has-none.",
      .of_node = field<&NodeStatus::lease_reason>},
     {.name = "impairments",
      .help = "Problems of members, links or disks. The health reasons name them.",
@@ -437,7 +437,7 @@ constexpr Metric kMetrics[] = {
      .of_node = field<&NodeStatus::clock_distrusted>},
     {.name = "clock_guard", .measure = Measure::kText,
      .help = "The device with which this node detects a pause of its virtual machine "
-             "(`--clock-device`), or `none`.",
+             "(`--clock-device`), or `none` with the reason or the cure.",
      .of_node = field<&NodeStatus::clock_guard>},
     {.name = "clock_stalls", .measure = Measure::kCount,
      .help = "How often this node, as the leader, has found that the clock of a member stood "
