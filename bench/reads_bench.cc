@@ -1,7 +1,8 @@
 // What it costs that a read from a node's own memory is linearizable: three nodes in this process,
 // 1 M entries of 16 + 100 bytes, reads at a follower; beside a bare lookup in a store of the same
-// entries, and a cluster without leases. The benchmarks named `maps/` compare Table::get with local
-// maps, at 1,000 and 100,000 keys. bench/reads installs Boost and LMDB for them, and makes tables.
+// entries. The benchmarks named `maps/` compare Table::get with local maps, at 1,000 and 100,000
+// keys. bench/reads installs Boost and LMDB for them, and makes tables. Those named `asking/`
+// compare a read that asks the leader with a bare TCP round trip.
 //
 //   build/release/bench/bench_reads --benchmark_repetitions=9
 //       --benchmark_enable_random_interleaving=true --benchmark_report_aggregates_only=true
@@ -9,17 +10,22 @@
 // ENTRIES=10000000 in its environment: so many, which take 8 GB.
 //
 // Look at CPU time and compare only within one run. Every read copies the value out.
+#include <arpa/inet.h>
 #include <benchmark/benchmark.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <sys/socket.h>
+#include <unistd.h>
 
 #ifdef RAM_READ_PEERS
 #include <lmdb.h>
-#include <unistd.h>
 
 #include <boost/unordered/concurrent_flat_map.hpp>
 #include <filesystem>
 #endif
 
 #include <algorithm>
+#include <array>
 #include <atomic>
 #include <chrono>
 #include <cstdlib>
@@ -65,38 +71,49 @@ std::vector<uint32_t> shuffled() {
   return order;
 }
 
-// Three nodes, all with everything; `follower` is asked, and another one written at.
+// Nodes that all have every entry. `follower` is read at, and `other` is written at.
 struct Cluster {
-  std::unique_ptr<ram::Node> nodes[3];
+  struct Shape {
+    size_t first_port;
+    size_t voters = 3;
+    bool has_standby = false;
+    bool leases = false;
+  };
+
+  std::vector<std::unique_ptr<ram::Node>> nodes;
   ram::Node* follower = nullptr;
   ram::Node* other = nullptr;
   ram::Node* leader = nullptr;
+  ram::Node* standby = nullptr;
 
-  explicit Cluster(bool leases) {
-    std::vector<std::string> list;
-    const size_t port = leases ? kPort : kPort + 3;
-    for (size_t i = 0; i < 3; ++i) list.push_back("127.0.0.1:" + std::to_string(port + i));
-    for (size_t i = 0; i < 3; ++i) {
+  explicit Cluster(const Shape& shape) {
+    const auto address = [&](size_t i) {
+      return "127.0.0.1:" + std::to_string(shape.first_port + i);
+    };
+    for (size_t i = 0; i < shape.voters + (shape.has_standby ? 1 : 0); ++i) {
       ram::NodeOptions options;
       options.name = "n" + std::to_string(i);
-      options.cluster_listen = list[i];
-      options.join = list;
-      options.leases = leases;
+      options.cluster_listen = address(i);
+      for (size_t voter = 0; voter < shape.voters; ++voter) options.join.push_back(address(voter));
+      options.non_voting = i == shape.voters;
+      options.leases = shape.leases;
       options.log_from = ram::Severity::kError;
       auto node = ram::Node::start(options);
       check(node.ok());
-      nodes[i] = std::move(*node);
+      nodes.push_back(std::move(*node));
     }
     for (auto& node : nodes) check(node->wait_until_ok(1min).ok());
+    while (nodes[0]->status()->voters < shape.voters) std::this_thread::yield();
     fill();
-    for (auto& node : nodes) {
-      const ram::Result<ram::NodeStatus> status = node->status();
+    if (shape.has_standby) standby = nodes.back().get();
+    for (size_t i = 0; i < shape.voters; ++i) {
+      const ram::Result<ram::NodeStatus> status = nodes[i]->status();
       check(status.ok());
       const bool leads = status->role == ram::NodeRole::kLeader;
-      (leads ? leader : follower == nullptr ? follower : other) = node.get();
+      (leads ? leader : follower == nullptr ? follower : other) = nodes[i].get();
     }
     check(leader != nullptr);
-    while (leases && !follower->may_read_all()) std::this_thread::yield();
+    while (shape.leases && !follower->may_read_all()) std::this_thread::yield();
   }
   void fill() {
     const std::string value(100, 'v');
@@ -116,16 +133,20 @@ struct Cluster {
     }
     while (under_way > 0) std::this_thread::yield();
   }
-  static constexpr size_t kPort = 17'391;
 };
 
 Cluster& cluster() {
-  static Cluster* made = new Cluster(/*leases=*/true);
+  static Cluster* made = new Cluster({.first_port = 17'391, .leases = true});
   return *made;
 }
 
-Cluster& cluster_without_leases() {
-  static Cluster* made = new Cluster(/*leases=*/false);
+Cluster& three_without_leases() {
+  static Cluster* made = new Cluster({.first_port = 17'394, .has_standby = true});
+  return *made;
+}
+
+Cluster& five_without_leases() {
+  static Cluster* made = new Cluster({.first_port = 17'398, .voters = 5});
   return *made;
 }
 
@@ -224,22 +245,6 @@ void table_get(benchmark::State& state) {
 }
 BENCHMARK(table_get)->ArgName("chained")->Arg(0)->Arg(1)->Threads(1)->Threads(2);
 
-// Each read waits for a round trip to a majority, so look at the real time.
-void get_without_leases(benchmark::State& state, ram::Node* Cluster::*node) {
-  const ram::Table table = (cluster_without_leases().*node)->table("0");
-  run(state, [&](std::string_view key, char* out) { return copy(**table.get(key), out); });
-}
-BENCHMARK_CAPTURE(get_without_leases, leader, &Cluster::leader)
-    ->ArgName("chained")
-    ->Arg(1)
-    ->ThreadRange(1, 2)
-    ->UseRealTime();
-BENCHMARK_CAPTURE(get_without_leases, follower, &Cluster::follower)
-    ->ArgName("chained")
-    ->Arg(1)
-    ->ThreadRange(1, 2)
-    ->UseRealTime();
-
 // Table::get through a TypedTable of strings.
 void typed_get(benchmark::State& state) {
   const ram::TypedTable<std::string, std::string> table(cluster().follower->table("0"));
@@ -280,6 +285,68 @@ void linearizable_get_beside_a_writer(benchmark::State& state) {
   }
 }
 BENCHMARK(linearizable_get_beside_a_writer)->ArgName("chained")->Arg(0)->Arg(1);
+
+// ---- reads that ask ----
+
+// The CPU time is that of the whole process, and so of all nodes.
+void get_at(benchmark::State& state, Cluster& (*made)(), ram::Node* Cluster::*node) {
+  const ram::Table table = (made().*node)->table("0");
+  loop<true>(state, [&](std::string_view key, char* out) { return copy(**table.get(key), out); });
+}
+
+// Two threads exchange as many bytes as a read barrier has, over blocking sockets on loopback.
+void bare_round_trip(benchmark::State& state) {
+  using Message = std::array<char, 50>;
+  constexpr auto kBytes = static_cast<ssize_t>(sizeof(Message));
+  sockaddr_in address{};
+  address.sin_family = AF_INET;
+  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+  auto* const name = reinterpret_cast<sockaddr*>(&address);
+  socklen_t size = sizeof address;
+  const int listener = socket(AF_INET, SOCK_STREAM, 0);
+  check(bind(listener, name, size) == 0 && listen(listener, 1) == 0);
+  const int client = socket(AF_INET, SOCK_STREAM, 0);
+  check(getsockname(listener, name, &size) == 0 && connect(client, name, size) == 0);
+  const int server = accept(listener, nullptr, nullptr);
+  const int on = 1;
+  for (const int end : {client, server}) {
+    check(setsockopt(end, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on) == 0);
+  }
+  std::thread echo([server] {
+    Message message{};
+    while (recv(server, message.data(), message.size(), MSG_WAITALL) == kBytes) {
+      check(send(server, message.data(), message.size(), 0) == kBytes);
+    }
+  });
+  Message message{};
+  while (state.KeepRunning()) {
+    check(send(client, message.data(), message.size(), 0) == kBytes);
+    check(recv(client, message.data(), message.size(), MSG_WAITALL) == kBytes);
+  }
+  close(client);
+  echo.join();
+  close(server);
+  close(listener);
+}
+
+bool register_asking() {
+  const auto add = [](const std::string& name, auto... arguments) {
+    benchmark::RegisterBenchmark(("asking/" + name).c_str(), arguments...)
+        ->ThreadRange(1, 2)
+        ->MeasureProcessCPUTime()
+        ->UseRealTime();
+  };
+  add("bare", bare_round_trip);
+  add("local", get_at, cluster, &Cluster::follower);
+  add("follower", get_at, three_without_leases, &Cluster::follower);
+  add("leader", get_at, three_without_leases, &Cluster::leader);
+  add("standby", get_at, three_without_leases, &Cluster::standby);
+  add("follower_of_five", get_at, five_without_leases, &Cluster::follower);
+  add("leader_of_five", get_at, five_without_leases, &Cluster::leader);
+  return true;
+}
+
+[[maybe_unused]] const bool kAsking = register_asking();
 
 // ---- beside local maps ----
 
