@@ -379,23 +379,25 @@ void Place::deliver(Input input) {
   execute_on_loop([this, input = std::move(input)] { take(input); });
 }
 
-void Place::deliver_writes(Input input) {
+void Place::deliver_visit(Visit kind, Input input) {
   if (!swarm_.visits || inside_) return deliver(std::move(input));
-  execute_on_loop([this, input = std::move(input)] {
+  execute_on_loop([this, kind, input = std::move(input)] {
     // An audit needs a core with nothing left to do, so it begins with two passes.
-    bool is_audited = may_visit() && visitor_.one_in(4);
+    bool is_audited = may_visit(kind) && visitor_.one_in(4);
     if (is_audited) turn();
-    is_audited = is_audited && may_visit() && !turn_has_effects();
-    if (may_visit() && !visitor_.one_in(8)) {
-      visit(input, is_audited);
+    is_audited = is_audited && may_visit(kind) && !turn_has_effects();
+    if (may_visit(kind) && !visitor_.one_in(8)) {
+      visit(kind, input, is_audited);
     } else {
       take(input);
     }
   });
 }
 
-bool Place::may_visit() const {
-  return !turn_waits_ && core().can_send_only(clock_.now());
+bool Place::may_visit(Visit kind) const {
+  if (turn_waits_) return false;
+  const Instant now = clock_.now();
+  return kind == Visit::kWrites ? core().can_send_only(now) : core().can_ask_only(now);
 }
 
 bool Place::turn_has_effects() {
@@ -422,7 +424,7 @@ bool Place::turn_has_effects() {
   return has_effects;
 }
 
-void Place::visit(const Input& input, bool is_audited) {
+void Place::visit(Visit kind, const Input& input, bool is_audited) {
   ++visits_;
   const Instant now = clock_.now();
   const node::LocalNode& node = core().node();
@@ -434,7 +436,7 @@ void Place::visit(const Input& input, bool is_audited) {
   const LogIndex applied = node.applied();
   inside_ = true;
   input(core(), now);
-  core().send_only(now);
+  kind == Visit::kWrites ? core().send_only(now) : core().ask_only(now);
   inside_ = false;
   expect(node.applied() == applied, "applies an entry");
   expect(node.is_woken() || !was_woken, "cancels a pass that was due");

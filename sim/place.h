@@ -142,13 +142,17 @@ class Place {
   void deliver(Input input);
   // The same for an input that only calls submit(), outside a reservation. With Swarm::visits, it
   // usually ends in send_only() if the core allows that, as in Runtime::send_as_visitor().
-  void deliver_writes(Input input);
+  void deliver_writes(Input input) { deliver_visit(Visit::kWrites, std::move(input)); }
+  // The same for one fence(), and ask_only().
+  void deliver_barrier(Input input) { deliver_visit(Visit::kBarrier, std::move(input)); }
   // As deliver(), for a step of another thread of the process.
   void run(std::function<void()> step);
   // As ram::mark_in_use().
   void note_use();
 
  private:
+  enum class Visit : uint8_t { kWrites, kBarrier };
+
   class Lines;
   struct Process {
     Process(NodeId own, uint64_t hash_seed);
@@ -183,10 +187,11 @@ class Place {
   void end_stall();
   void take(const Input& input);
   void after_input();
-  bool may_visit() const;
+  void deliver_visit(Visit kind, Input input);
+  bool may_visit(Visit kind) const;
   // Runs a pass. Returns whether it has sent, scheduled, logged or applied anything.
   bool turn_has_effects();
-  void visit(const Input& input, bool is_audited);
+  void visit(Visit kind, const Input& input, bool is_audited);
   void look_for_pause();
   void turn();
   void after_turn();

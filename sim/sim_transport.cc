@@ -131,6 +131,16 @@ void SimNetwork::send(size_t from, NodeId source, const std::string& address, La
   }
 }
 
+// As PeerLinks::ask().
+void SimNetwork::ask(size_t from, NodeId source, const std::string& address, node::Pieces pieces) {
+  Lane lane = Lane::kControl;
+  if (const std::optional<size_t> to = route(from, address)) {
+    const Stream& log = pair(from, *to).streams[kLogLane];
+    if (!log.down && !log.is_blocked && log.queued.empty()) lane = Lane::kLog;
+  }
+  send(from, source, address, lane, std::move(pieces));
+}
+
 // As PeerLinks::answer().
 void SimNetwork::answer(size_t from, NodeId source, const std::string& address, node::Pieces pieces,
                         Duration probe_interval) {

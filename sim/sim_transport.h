@@ -62,6 +62,7 @@ class SimNetwork {
              LinkUp link_up, Lives lives);
 
   void send(size_t from, NodeId source, const std::string& address, Lane lane, node::Pieces pieces);
+  void ask(size_t from, NodeId source, const std::string& address, node::Pieces pieces);
   void answer(size_t from, NodeId source, const std::string& address, node::Pieces pieces,
               Duration probe_interval);
 
@@ -213,6 +214,9 @@ class SimTransport final : public node::Network {
 
   void send(const std::string& address, Lane lane, node::Pieces frame) override {
     network_.send(place_, self_, address, lane, std::move(frame));
+  }
+  void ask(const std::string& address, node::Pieces frame) override {
+    network_.ask(place_, self_, address, std::move(frame));
   }
   void answer(const std::string& address, node::Pieces frame, Duration probe_interval) override {
     network_.answer(place_, self_, address, std::move(frame), probe_interval);

@@ -347,17 +347,18 @@ void Calls::look_at_applied(uint64_t number) {
 }
 
 void Calls::fence(uint64_t number, node::Trust trust) {
-  calls_.at(number).place->deliver([this, number, trust](node::NodeCore& core, Instant now) {
-    const auto found = calls_.find(number);
-    if (found == calls_.end()) return;
-    found->second.deadline =
-        std::max(found->second.deadline, now);  // its thread may be late itself
-    core.fence(now, found->second.deadline, trust,
-               [this, number, ended = false](const Status& status) mutable {
-                 if (std::exchange(ended, true)) world_.fail("a fence ended twice");
-                 on_fenced(number, status);
-               });
-  });
+  calls_.at(number).place->deliver_barrier(
+      [this, number, trust](node::NodeCore& core, Instant now) {
+        const auto found = calls_.find(number);
+        if (found == calls_.end()) return;
+        found->second.deadline =
+            std::max(found->second.deadline, now);  // its thread may be late itself
+        core.fence(now, found->second.deadline, trust,
+                   [this, number, ended = false](const Status& status) mutable {
+                     if (std::exchange(ended, true)) world_.fail("a fence ended twice");
+                     on_fenced(number, status);
+                   });
+      });
 }
 
 void Calls::on_fenced(uint64_t number, const Status& status) {

@@ -301,6 +301,7 @@ bool Link::send(std::span<const SharedBytes> pieces) {
         " bytes wait for it");
     return false;
   }
+  backlog_bound_ += bytes;
   const std::array<char, kFrameHeadBytes> head = frame_head(FrameKind::kMessage, pieces);
   if (soon) {
     early_.emplace_back(std::string(head.data(), head.size()));
@@ -312,6 +313,12 @@ bool Link::send(std::span<const SharedBytes> pieces) {
   stream_->write(std::string_view(head.data(), head.size()));
   stream_->write(pieces);
   return true;
+}
+
+bool Link::has_backlog_within(size_t bytes) {
+  if (!up() || stream_->closed()) return false;
+  if (backlog_bound_ > bytes) backlog_bound_ = queued_bytes() + stream_->kernel_output_bytes();
+  return backlog_bound_ <= bytes;
 }
 
 void Link::redial(std::string_view reason) {

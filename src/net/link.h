@@ -134,6 +134,9 @@ class Link {
   }
   // It is up, and the peer's kernel lacks some of what was sent.
   bool is_sending() const { return up() && queued_bytes() + stream_->kernel_output_bytes() > 0; }
+  // It is up, and at most `bytes` have yet to reach the peer's kernel. This takes a system call
+  // only after so many were sent.
+  bool has_backlog_within(size_t bytes);
   const Address& to() const { return options_.to; }
   // Where the link was last up; Endpoint() if it never was.
   const Endpoint& last_endpoint() const { return dialler_.preferred(); }
@@ -193,6 +196,7 @@ class Link {
   bool with_tls_ = false;           // stream_
   std::string without_tls_;         // why it has none where it could; empty: that is not so
   Use use_ = Use::kSending;         // of stream_
+  size_t backlog_bound_ = 0;        // at least what the peer's kernel lacks
   FrameReader answer_reader_{kHelloBytesMax};
   NodeId peer_;
 

@@ -28,7 +28,7 @@ ram_layer(NAME node
           progress/availability_probe.cc progress/lease_backoffs.cc progress/member_progress.cc
           reads/applied_waits.cc reads/fences.cc reads/leases.cc reads/read_gate.cc
           reads/pending_records.cc reads/round_trips.cc reads/touched_keys.cc reads/waiting_reads.cc
-          reads/pending_range.cc reads/recent_keys.cc
+          reads/pending_range.cc reads/recent_keys.cc reads/round_voters.cc
           report/lost_quorum.cc
           report/clock_report.cc report/cluster_view.cc report/event_watch.cc report/names.cc
           report/findings.cc report/reporter.cc report/server_notes.cc report/text.cc
@@ -70,7 +70,7 @@ ram_test(NAME node
           membership/admission_test.cc memory/compactor_test.cc memory/memory_gate_test.cc
           shards/repair_plan_test.cc progress/receiver_wait_test.cc reads/pending_range_test.cc
           reads/read_gate_test.cc snapshots/log_claims_test.cc writes/work_estimate_test.cc
-          persistence/rescue_test.cc
+          persistence/rescue_test.cc core_barriers_test.cc
   OPTIMISED core_states_test.cc membership/founding_test.cc
             ../disk/testing/simulated_file_system.cc
   DEPENDS node TIMEOUT 180 MORE)

@@ -66,8 +66,9 @@ void NodeCore::send_messages(Instant now) {
   ReadGate::barrier();
   outbox_.send(
       node_.context(now),
-      {node_.stable(), leadership_.rounds.latest(), node_.leases(), snapshots_.backpressure(),
-       node_.options().limits.stable_delay_scale, availability_.is_silent(), floor_.index()});
+      {node_.stable(), leadership_.rounds.latest(), leadership_.rounds.voters(), node_.leases(),
+       snapshots_.backpressure(), node_.options().limits.stable_delay_scale,
+       availability_.is_silent(), floor_.index()});
 }
 
 // Whether applying the stable entries may take long. Size alone does not tell: a short entry can

@@ -2,6 +2,7 @@
 // R8.1).
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "base/reason.h"
@@ -59,35 +60,87 @@ void NodeCore::forget_above(LogIndex last) {
 void NodeCore::turn_fences(Instant now) {
   FenceAsker& asker = reads_.asker();
   if (node_.no_quorum(now)) reads_.fail_all(no_majority());
-  while (node_.leader()) {
+  if (node_.freshness().is_barrier_due(now)) add_idle_barrier(now);
+  send_questions(now);
+  if (node_.leads() && node_.replica().barrier_committed()) answer_questions(now);
+  if (node_.options().count_downtime && may_have_missed_downtime()) return;
+  asker.on_applied(node_.applied());
+}
+
+// Keeps `age_ms` and `complete_until` current. A question counts as a sign of life, so a node that
+// does not hear its leader must not go on asking.
+void NodeCore::add_idle_barrier(Instant now) {
+  if (!node_.follows_log(now) || membership_.departure().begun() || !refusal(now).ok()) return;
+  const Instant deadline = now + node_.timeouts().silence;
+  next_call_deadline_ = std::min(next_call_deadline_, deadline);
+  node_.freshness().postpone_barrier(now);
+  reads_.asker().add(deadline, /*quorum=*/false, [](const Status&) {});
+}
+
+void NodeCore::send_questions(Instant now) {
+  FenceAsker& asker = reads_.asker();
+  while (node_.leader() && !asker.idle()) {
+    const bool is_frequent = asker.asks_frequently(now, node_.timeouts().link_stall);
     const auto asked = asker.ask(now);
     if (!asked) break;
+    node_.freshness().postpone_barrier(now);
     if (node_.leads()) {
       leadership_.rounds.add({node_.id(), asked->nonce, asked->quorum});
     } else {
-      node_.peers().post_to(node_.leader(), FenceRequest{asked->nonce, asked->quorum});
+      node_.peers().post_to(node_.leader(), FenceRequest{asked->nonce, asked->quorum},
+                            is_frequent ? Peers::Via::kQuestion : Peers::Via::kOwnLink);
     }
   }
-  if (node_.leads() && node_.replica().barrier_committed()) {
-    const LogIndex index = std::max(node_.stable(), node_.replica().barrier());
-    const auto answer = [&](const FenceRounds::Question& question, LogIndex at) {
-      if (!question.nonce) {
-        membership_.tell_removed(question.asker);
-      } else if (question.asker == node_.id()) {
-        asker.on_answer(question.nonce, at);
-      } else {
-        node_.peers().post_to(question.asker, FenceAnswer{question.nonce, at});
-      }
-    };
-    leadership_.rounds.answer_pairs(node_.replica().latest(), node_.id(), index, answer);
-    if (leadership_.rounds.has_waiting() && node_.leases().ready(now)) {
-      leadership_.rounds.answer_at_once(index, answer);
+}
+
+// What a read barrier must wait for. Requires: this node leads, and its first entry is committed.
+LogIndex NodeCore::read_index() const {
+  return std::max(node_.stable(), node_.replica().barrier());
+}
+
+void NodeCore::answer_questions(Instant now) {
+  FenceRounds& rounds = leadership_.rounds;
+  const LogIndex index = read_index();
+  const auto answer = [this](const FenceRounds::Question& question, LogIndex at) {
+    if (!question.nonce) {
+      membership_.tell_removed(question.asker);
+    } else if (question.asker == node_.id()) {
+      take_answer(question.nonce, at);
+    } else {
+      node_.peers().post_to(question.asker, FenceAnswer{question.nonce, at}, Peers::Via::kAnswer);
+      outbox_.on_barrier(question.asker, at);
     }
-    if (leadership_.rounds.may_begin()) leadership_.rounds.begin(index);
-    leadership_.rounds.answer(node_.replica().latest(), node_.id(), answer);
-  }
-  if (node_.options().count_downtime && may_have_missed_downtime()) return;
-  asker.on_applied(node_.applied());
+  };
+  rounds.answer_pairs(node_.replica().latest(), node_.id(), index, answer);
+  if (rounds.has_waiting() && node_.leases().ready(now)) rounds.answer_at_once(index, answer);
+  if (rounds.may_begin()) rounds.begin(now, index);
+  rounds.answer(node_.replica().latest(), node_.id(), answer);
+  rounds.review_voters(now, node_.replica().latest());
+}
+
+void NodeCore::take_answer(Nonce nonce, LogIndex index) {
+  const std::optional<Instant> asked = reads_.asker().on_answer(nonce, index);
+  if (asked && node_.clock_trusted()) node_.freshness().on_barrier(*asked, index, node_.applied());
+}
+
+// Concurrent reads are left to turn(), where they share a question. So is a read that a leader can
+// answer without a round.
+bool NodeCore::can_ask_only(Instant now) const {
+  if (!can_send_only(now) || !node_.leader() || !reads_.asker().idle()) return false;
+  if (!node_.leads()) return true;
+  return node_.replica().barrier_committed() && node_.replica().latest().voters() > 1 &&
+         now >= node_.leases().lease_end();
+}
+
+// The steps of turn() that a new read barrier needs, as in send_only().
+void NodeCore::ask_only(Instant now) {
+  node_.begin_pass();
+  send_questions(now);
+  if (!node_.leads()) return;
+  turn_leases(now);  // pings carry leases, which must be as of `now`
+  if (leadership_.rounds.may_begin()) leadership_.rounds.begin(now, read_index());
+  send_messages(now);
+  node_.wake_if(node_.applied() < node_.stable());
 }
 
 }  // namespace ram::node

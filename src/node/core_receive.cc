@@ -301,6 +301,7 @@ void NodeCore::on_message(Instant now, const Peer& from, const Heading& heading,
 
 void NodeCore::on_message(Instant now, const Peer& from, const Heading& heading, const Ping& ping) {
   if (!node_.accepts(heading)) return;
+  availability_.on_ping();
   hear_clock(now, heading, ping.news.sent, Instant::min());
   hear_leader(now, from.id, ping.term, ping.news);
   if (ping.answer && ping.term == node_.replica().term() && !node_.leads()) outbox_.owe(from.id);
@@ -347,12 +348,11 @@ void NodeCore::on_message(Instant now, const Peer& from, const Heading& heading,
   // It counts on being heard, member or not (ephemeral/owner_lease.h).
   membership_.heard(now, from.id, heading.sender());
   leadership_.rounds.add({from.id, request.nonce, request.quorum});
-  outbox_.expedite(from.id);
 }
 
 void NodeCore::on_message(Instant, const Peer& /*from*/, const Heading& heading,
                           const FenceAnswer& answer) {
-  if (node_.accepts(heading)) reads_.asker().on_answer(answer.nonce, answer.index);
+  if (node_.accepts(heading)) take_answer(answer.nonce, answer.index);
 }
 
 void NodeCore::on_message(Instant now, const Peer& from, const Heading& heading,

@@ -122,7 +122,8 @@ Level LocalNode::level_in_log() const {
 Instant LocalNode::has_all_until(Instant now) const {
   if (!slot_.has_data()) return lease::kNoLease;
   const Instant complete = leases_->complete_until(now);
-  return replica_->installing() ? std::max(complete, freshness_.shown_until()) : complete;
+  return std::max(
+      complete, replica_->installing() ? freshness_.shown_until() : freshness_.shown_by_barrier());
 }
 
 WallMs LocalNode::complete_until(Instant now) const {

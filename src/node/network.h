@@ -31,8 +31,13 @@ class Network {
   virtual ~Network() = default;
   // To whoever listens at `address`, ourselves included. Returns at once.
   virtual void send(const std::string& address, Lane lane, Pieces frame) = 0;
-  // Like send() on the control lane, for a short answer to the peer's entries or record. It may
-  // overtake other frames. Once in `probe_interval`, it must take this node's own control link.
+  // Like send() on the control lane, for a short frame to which the peer replies with answer(). It
+  // may take the log lane instead, unless it would wait behind long frames there.
+  virtual void ask(const std::string& address, Pieces frame) {
+    send(address, Lane::kControl, std::move(frame));
+  }
+  // Like send() on the control lane, for a short answer to the peer's entries, record or ask(). It
+  // may overtake other frames. Once in `probe_interval`, it must take this node's own control link.
   virtual void answer(const std::string& address, Pieces frame, Duration /*probe_interval*/) {
     send(address, Lane::kControl, std::move(frame));
   }

@@ -328,7 +328,7 @@ Instant NodeCore::next_deadline() const {
     next = std::min({next, node_.replica().next_deadline(), node_.leases().next_deadline(),
                      ephemeral_.next_deadline(), own_reservations_.next_deadline(),
                      leadership_.grants.next_deadline(), outbox_.next_deadline(),
-                     availability_.next_deadline()});
+                     availability_.next_deadline(), leadership_.rounds.next_deadline()});
   }
   return next;
 }

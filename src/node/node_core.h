@@ -150,6 +150,10 @@ class NodeCore final : consensus::Transport,
   void send_only(Instant now);
   // Whether the node serves, nothing is due, and a new write would have to wait for a peer or disk.
   bool can_send_only(Instant now) const;
+  // The same pair for a pass whose only input was one fence(). It sends the question, or the
+  // leader's round. Neither it nor that fence() runs a callback.
+  void ask_only(Instant now);
+  bool can_ask_only(Instant now) const;
 
   // What this one leaves to the one after it, which frees it in small pieces; here it would be
   // freed at once. Afterwards this is only to be destroyed.
@@ -328,6 +332,11 @@ class NodeCore final : consensus::Transport,
   // ---- what readers must wait for (core_reads.cc) ----
   void forget_above(LogIndex last);
   void turn_fences(Instant now);
+  void add_idle_barrier(Instant now);
+  void send_questions(Instant now);
+  LogIndex read_index() const;
+  void answer_questions(Instant now);
+  void take_answer(Nonce nonce, LogIndex index);
 
   // ---- cluster time and expiry (core_time.cc) ----
   ElapsedMs stamp_in_log() const;

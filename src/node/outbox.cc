@@ -39,6 +39,11 @@ void Outbox::answer_origin(NodeId member) {
   if (told != told_.end()) told->second.is_waiting = told->second.is_origin = true;
 }
 
+void Outbox::on_barrier(NodeId member, LogIndex index) {
+  const auto told = told_.find(member);
+  if (told != told_.end()) told->second.barrier = std::max(told->second.barrier, index);
+}
+
 void Outbox::on_demand(Instant now, NodeId member) {
   const auto told = told_.find(member);
   if (told == told_.end()) return;
@@ -153,7 +158,7 @@ void Outbox::send_messages(const Context& context, const News& news) {
 
 Instant Outbox::stable_due(const Context& context, const Told& told, const News& news) const {
   const Instant now = context.now;
-  if (told.is_waiting) return now;
+  if (told.is_waiting || told.stable < told.barrier) return now;
   if (now < told.idle_ends) {
     const bool follows_pause = now - context.timeouts.heartbeat >= told.advanced;
     return follows_pause || told.stable < told.wanted ? now : kNever;
@@ -176,7 +181,9 @@ void Outbox::tell_members(const Context& context, const News& news) {
     if (server.id == replica.id()) continue;
     Told& told = told_[server.id];
     // Only a voter's echo confirms a round. A standby gets the round with its next heartbeat.
-    const bool round = told.round < news.round && server.role == consensus::Role::kVoter;
+    const bool lacks_round = told.round < news.round && server.role == consensus::Role::kVoter;
+    const bool round =
+        lacks_round && (told.round < news.voters.for_all() || news.voters.is_chosen(server.id));
     const bool idle = now - context.timeouts.heartbeat >= told.asked;
     if (!round && !idle && !news.leases.wants_word(now, server.id)) {
       if (told.stable >= news.stable) continue;
@@ -187,18 +194,32 @@ void Outbox::tell_members(const Context& context, const News& news) {
     }
     const bool answer = round || idle;
     if (answer) told.asked = now;
-    const Peers::Via via = told.is_origin && !answer ? Peers::Via::kAnswer : Peers::Via::kOwnLink;
+    const Peers::Via via = route_of_ping(context, server.id, told, news, answer);
     context.peers.post_to(server.id, Ping{replica.term(), answer, news_for(now, server.id, news)},
                           via);
   }
+}
+
+Peers::Via Outbox::route_of_ping(const Context& context, NodeId member, const Told& told,
+                                 const News& news, bool wants_answer) {
+  if (!wants_answer) {
+    const bool has_asked = told.is_origin || told.stable < told.barrier;
+    return has_asked ? Peers::Via::kAnswer : Peers::Via::kOwnLink;
+  }
+  // A round for all voters may follow an overdue one, so it takes the control lane. And while an
+  // entry is outstanding, bytes on the log lane count as its progress.
+  const bool is_for_chosen = told.round >= news.voters.for_all() && told.round < news.round &&
+                             news.voters.is_chosen(member);
+  const bool has_log = context.replica.match(member) == context.replica.last();
+  return is_for_chosen && has_log ? Peers::Via::kQuestion : Peers::Via::kOwnLink;
 }
 
 void Outbox::answer_leader(const Context& context, const News& news) {
   const consensus::Replica& replica = context.replica;
   const NodeId leader = std::exchange(owed_, NodeId());
   if (!leader || replica.is_leader() || leader != replica.leader()) return;
-  context.peers.post_to(leader,
-                        Pong{replica.term(), news.leases.member_news(context.now, replica)});
+  context.peers.post_to(leader, Pong{replica.term(), news.leases.member_news(context.now, replica)},
+                        Peers::Via::kAnswer);
 }
 
 }  // namespace ram::node

@@ -6,7 +6,8 @@
 //
 // A new stable index may wait for the next write, which saves a message and a wake-up for each
 // follower. How long depends on the member:
-// - A member that is known to wait for the index gets it at once.
+// - A member that is known to wait for the index gets it at once. A read barrier asks for it each
+//   time, so it does not count as a wait below.
 // - An idle member (reads/client_use.h) gets it with the next entry or heartbeat. Only a write
 //   after a pause is announced at once, which costs less than the heartbeats do.
 // - A member that has waited within kDemandLifetime also gets it at once, unless each write closely
@@ -31,6 +32,7 @@
 #include "consensus/message.h"
 #include "node/context.h"
 #include "node/reads/leases.h"
+#include "node/reads/round_voters.h"
 #include "node/snapshots/backpressure.h"
 
 namespace ram::node {
@@ -60,11 +62,12 @@ class Outbox {
   struct News {
     LogIndex stable;
     Round round;
+    const RoundVoters& voters;  // that are to echo it
     Leases& leases;
     Backpressure& backpressure;  // is told of each snapshot offer
     int delay_scale;
     bool is_silent = false;  // the leader sends no pings (progress/availability.h)
-    LogIndex floor = {};  // snapshots/log_floor.h
+    LogIndex floor = {};     // snapshots/log_floor.h
   };
 
   void add(NodeId to, consensus::Message message);
@@ -75,6 +78,8 @@ class Outbox {
   void expedite(NodeId member);
   // The same for a record of `member`. The index goes back on the connection that brought it.
   void answer_origin(NodeId member);
+  // A read barrier of `member` has the answer `index`. The stable index goes along with it.
+  void on_barrier(NodeId member, LogIndex index);
   void on_demand(Instant now, NodeId member);
   void on_idle_note(Instant now, NodeId member, LogIndex wanted);
 
@@ -110,6 +115,7 @@ class Outbox {
     Instant idle_ends = Instant::min();
     LogIndex wanted;         // by its last idle note
     bool is_origin = false;  // of a record that `stable` does not cover
+    LogIndex barrier;        // the answer to its last read barrier
   };
 
   LeaderNews news_for(Instant now, NodeId member, const News& news);
@@ -120,6 +126,8 @@ class Outbox {
   void note_write(Instant now, const News& news);
   void send_messages(const Context& context, const News& news);
   void tell_members(const Context& context, const News& news);
+  static Peers::Via route_of_ping(const Context& context, NodeId member, const Told& told,
+                                  const News& news, bool wants_answer);
   void answer_leader(const Context& context, const News& news);
 
   std::vector<std::pair<NodeId, consensus::Message>> messages_;

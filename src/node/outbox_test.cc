@@ -148,6 +148,16 @@ TEST_F(OutboxOfALeader, AStreamDoesNotDelayAFollowerThatWritesNowAndThen) {
   EXPECT_EQ(follower_delay(), nodes.step);
 }
 
+TEST_F(OutboxOfALeader, AReadBarrierFetchesOnlyItsOwnStableIndex) {
+  start_stream();
+  bool is_done = false;
+  nodes.core(follower).fence(nodes.now(), kNever, Trust::kLeader,
+                             [&](const Status& status) { is_done = status.ok(); });
+  nodes.run(3 * nodes.step);
+  EXPECT_TRUE(is_done);
+  EXPECT_LT(write_slowly(10), 5U) << "a member that has waited gets a ping for each write";
+}
+
 TEST_F(OutboxOfALeader, DoesNotDelayASubscriber) {
   const Result<Subscription> subscription =
       nodes.audience(follower).subscribe({{}, "news"}, [](const Result<Message>&) {});

@@ -5,7 +5,7 @@
 // Only the first push after that wakes the consumer: under load it is awake anyway, and a wake-up
 // costs more than a call.
 //
-// Pushes and announce() are thread-safe; the takes and close() belong to the consumer.
+// Pushes, is_empty() and announce() are thread-safe; the takes and close() belong to the consumer.
 #pragma once
 
 #include <cstddef>
@@ -82,6 +82,11 @@ class Mailbox {
     }
     if (wakes) wake_();
     return Pushed::kYes;
+  }
+
+  bool is_empty() {
+    const std::lock_guard lock(mutex_);
+    return waiting_.empty();
   }
 
   // Wakes the consumer if items wait for which it has not been woken.

@@ -13,6 +13,8 @@ namespace {
 
 // As Link::relax_if_idle() requires.
 constexpr Duration kSweepInterval = std::chrono::milliseconds(500);
+// A question may wait behind this much on the log lane. TCP sends that without a pause.
+constexpr size_t kBytesBeforeQuestionMax = size_t{4} << 10U;
 
 }  // namespace
 
@@ -112,6 +114,17 @@ void PeerLinks::send(const std::string& address, Lane lane, Pieces frame) {
   }
   // The frame is dropped if there is no link.
   if (net::Link* link = link_to(address, lane)) (void)link->send(frame);
+}
+
+void PeerLinks::ask(const std::string& address, Pieces frame) {
+  // The first question dials the log link for the later ones, which a visitor may not do.
+  const bool may_use_log = !loop_.is_visited() || only_writes(address, Lane::kLog, frame);
+  if (!may_use_log) loop_.post([this, address] { connect(address, Lane::kLog); });
+  net::Link* const log = may_use_log ? link_to(address, Lane::kLog) : nullptr;
+  if (log == nullptr || !log->has_backlog_within(kBytesBeforeQuestionMax)) {
+    return send(address, Lane::kControl, std::move(frame));
+  }
+  (void)log->send(frame);
 }
 
 void PeerLinks::answer(const std::string& address, Pieces frame, Duration probe_interval) {

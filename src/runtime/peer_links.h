@@ -4,7 +4,8 @@
 //
 // Answers to entries and records go back on the connection that brought them. TCP's own
 // acknowledgements then travel with the frames, which halves the packets of a commit. Now and then
-// an answer to each peer takes the control link, so that a fault of that link still shows.
+// an answer to each peer takes the control link, so that a fault of that link still shows. Only a
+// log connection carries answers, so the questions of read barriers take it too while it is clear.
 //
 // A frame is dropped if its address cannot be dialled, or if it needs more than kPeerLinksMax
 // links. The core expects a network to lose frames. Dialling stops for a link that is down and has
@@ -87,6 +88,7 @@ class PeerLinks final : public Network, private PeerRoutes::Io {
   std::vector<net::Endpoint> endpoints_of(const consensus::Configuration& members) const;
 
   void send(const std::string& address, Lane lane, Pieces frame) override;
+  void ask(const std::string& address, Pieces frame) override;
   void answer(const std::string& address, Pieces frame, Duration probe_interval) override;
   void connect(const std::string& address, Lane lane) override { (void)link_to(address, lane); }
   void flush() override;

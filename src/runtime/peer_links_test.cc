@@ -125,6 +125,27 @@ TEST(PeerLinks, TheControlLinkOfEachPeerIsProbedOnceInTheInterval) {
   EXPECT_FALSE(exchange(carol));
 }
 
+TEST(PeerLinks, AQuestionTakesTheLogLinkOnlyWhileItIsUpAndClear) {
+  net::Loop loop;
+  End alice(loop, kAlice, "127.0.0.1:0"), bob(loop, kBob, "127.0.0.1:0");
+  const std::string address = bob.at("127.0.0.1");
+  size_t sent = 0;
+  const auto asks_on_control = [&] {
+    const std::optional<uint64_t> before = bob.links.bytes_received(kAlice, Lane::kControl);
+    alice.links.ask(address, {SharedBytes(std::string("question"))});
+    ++sent;
+    EXPECT_TRUE(net::run_until(loop, [&] { return bob.heard.size() == sent; }));
+    return bob.links.bytes_received(kAlice, Lane::kControl) != before;
+  };
+  EXPECT_TRUE(asks_on_control());
+  ASSERT_TRUE(net::run_until(loop, [&] { return alice.ups.size() == 2; }));
+  for (int i = 0; i < 500; ++i) ASSERT_FALSE(asks_on_control());
+  alice.links.send(address, Lane::kLog, {SharedBytes(std::string(size_t{64} << 10U, 'x'))});
+  ++sent;
+  EXPECT_TRUE(asks_on_control());
+  EXPECT_TRUE(net::run_until(loop, [&] { return !asks_on_control(); }));
+}
+
 // Bob's second address becomes Carol's.
 TEST(PeerLinks, AnAddressThatBecomesAnothersIsDialledAnew) {
   net::Loop loop;

@@ -357,11 +357,8 @@ void Runtime::run() {
   timer_->start(loop_->now(), [this] { news_ = true; });
   loop_->on_wake([] {});  // waking is enough: each pass empties the mailbox
   loop_->on_pass([this] { pass(); });
-  // A program's callbacks may rely on their thread, so only `ram serve` has visits.
-  if (is_server()) {
-    loop_->accept_visits();
-    loop_->make_visits();
-  }
+  loop_->accept_visits();
+  if (is_server()) loop_->make_visits();
   audience_->set_wake([this] { loop_->wake(); });
   make_core();
   loop_->run();
@@ -554,16 +551,21 @@ void Runtime::pass() {
   arm_timer(now);
 }
 
+// A visit with writes may run callbacks, and those of a program may rely on their thread.
 bool Runtime::may_visit(size_t writes, size_t bytes) const {
   return is_server() && writes <= kVisitWritesMax && bytes <= kVisitBytesMax;
 }
 
-void Runtime::visit() {
-  loop_->try_visit([this] {
+void Runtime::try_visit(FunctionRef<void()> work) {
+  loop_->try_visit([&] {
     const std::thread::id owner = thread_id_.exchange(std::this_thread::get_id());
-    send_as_visitor();
+    work();
     thread_id_.store(owner);
   });
+}
+
+void Runtime::visit() {
+  try_visit([this] { send_as_visitor(); });
   mailbox_.announce();  // whatever is left
 }
 
@@ -581,6 +583,24 @@ void Runtime::send_as_visitor() {
   }
   // If the core has work left, the timer is due at once, and that wakes the owner.
   arm_timer(now);
+}
+
+bool Runtime::ask_as_visitor(Instant deadline, Trust trust, FenceDone& done) {
+  const bool is_busy =
+      net::Loop::any_runs_on_this_thread() && net::Loop::visitor_of_this_thread() == nullptr;
+  if (is_busy || on_own_thread()) return false;
+  bool has_asked = false;
+  try_visit([&] {
+    const Instant now = loop_->now();
+    // The barrier must not overtake earlier calls. And a check of the clocks may run callbacks.
+    if (news_ || !mailbox_.is_empty() || are_clocks_due(now) || !core_->can_ask_only(now)) return;
+    visits_.fetch_add(1, std::memory_order_relaxed);
+    core_->fence(now, deadline, trust, std::move(done));
+    core_->ask_only(now);
+    arm_timer(now);
+    has_asked = true;
+  });
+  return has_asked;
 }
 
 NodeStatus Runtime::status(Instant now) const {
@@ -674,12 +694,16 @@ void Runtime::turn_leaving(Instant now) {
   }
 }
 
+bool Runtime::are_clocks_due(Instant now) const {
+  return now < clocks_read_ || now - core_->node().timeouts().heartbeat >= clocks_read_;
+}
+
 // Runs at each heartbeat of the core, and whenever the clock has gone back. Returns the time after
 // the check.
 Instant Runtime::look_at_clocks() {
   constexpr Duration kBetweenEvidence = std::chrono::seconds(1);
   const Instant now = loop_->now();
-  if (now >= clocks_read_ && now - core_->node().timeouts().heartbeat < clocks_read_) return now;
+  if (!are_clocks_due(now)) return now;
   clocks_read_ = now;
   core_->look_at_clocks(read_clocks_());
   if (now < evidence_read_ || now - evidence_read_ >= kBetweenEvidence) {
@@ -853,6 +877,7 @@ void Runtime::submit(std::span<std::shared_ptr<WriteGroup>> groups) {
 }
 
 void Runtime::fence(Instant deadline, Trust trust, FenceDone done) {
+  if (ask_as_visitor(deadline, trust, done)) return;
   push(input(std::move(done), [this, deadline, trust](Instant now, FenceDone then) {
     core_->fence(now, deadline, trust, std::move(then));
   }));

@@ -6,7 +6,9 @@
 // does nothing. When the core's incarnation is spent, the next one starts in its place.
 //
 // In `ram serve`, an I/O thread or a worker that submits a few small writes to the sleeping node
-// sends them itself, in a visit of the loop (net/loop.h, and decision 12).
+// sends them itself, in a visit of the loop (net/loop.h, and decision 12). The caller of a lone
+// read barrier does the same with its question. That visit runs no callback, so an embedded node
+// allows it too.
 //
 // Thread-safe, except for start and stop. Each callback runs exactly once: on the runtime's thread,
 // or on the caller's if the call fails at once. A visitor may also refuse a write, and ask blocked
@@ -26,6 +28,7 @@
 
 #include "base/clock.h"
 #include "base/clock_reading.h"
+#include "base/function_ref.h"
 #include "base/headroom_buffer.h"
 #include "base/ids.h"
 #include "base/log.h"
@@ -176,7 +179,7 @@ class Runtime {
   bool may_stop_here() const {
     return !on_own_thread() && std::this_thread::get_id() != delivery_thread_id_.load();
   }
-  // How many visits have taken writes.
+  // How many visits have taken writes or a read barrier.
   uint64_t visits() const { return visits_.load(std::memory_order_relaxed); }
   const store::StoreSlot& slot() const { return slot_; }
   // Only for `look` callbacks.
@@ -217,11 +220,16 @@ class Runtime {
   void adopt_join_list();
   bool waits_for_join_list() const { return options_.wait_for_join && join_.empty(); }
   void pass();
+  // Calls `work` in the place of the runtime's thread, if that sleeps.
+  void try_visit(FunctionRef<void()> work);
   void visit();
   void send_as_visitor();
+  // False: the barrier was not taken, and `done` is unchanged.
+  bool ask_as_visitor(Instant deadline, Trust trust, FenceDone& done);
   // Whether this is the node of `ram serve`, and not one that a program embeds.
   bool is_server() const { return memory_.room != 0; }
   bool may_visit(size_t writes, size_t bytes) const;
+  bool are_clocks_due(Instant now) const;
   Instant look_at_clocks();
   void feed(Instant now, Call& call);
   void turn_ok_waits(Instant now);

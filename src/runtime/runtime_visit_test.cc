@@ -13,6 +13,7 @@
 #include "net/loop.h"
 #include "node/node_core.h"
 #include "node/writes/write_group.h"
+#include "runtime/node_thread.h"
 #include "runtime/runtime.h"
 #include "value/transaction_codec.h"
 
@@ -57,12 +58,13 @@ bool write_as_worker(Runtime& runtime) {
 }
 
 struct VisitedCluster {
-  VisitedCluster(size_t size, uint64_t room) {
+  VisitedCluster(size_t size, uint64_t room, bool leases = true) {
     io_loop.make_visits();
     for (size_t i = 0; i < size; ++i) {
       NodeOptions options;
       options.cluster_listen = "127.0.0.1:0";
       options.log = [](Severity, std::string_view) {};
+      options.leases = leases;
       options.leave_timeout = Duration::zero();
       if (i > 0) options.join = {runtimes.front()->address()};
       auto started = Runtime::start(options, ShardFlags(), {.room = room});
@@ -132,7 +134,29 @@ TEST(RuntimeVisit, AWorkerSendsAtOnce) {
   }
 }
 
-TEST(RuntimeVisit, AnEmbeddedNodeIsNeverVisited) {
+// Two threads, so that visits also race with each other and with wake-ups.
+TEST(RuntimeVisit, TheCallerOfAReadBarrierSendsItButRunsNoCallback) {
+  const VisitedCluster cluster(3, /*room=*/0, /*leases=*/false);
+  const Instant deadline = cluster.io_loop.now() + kVisitPatience;
+  for (const auto& runtime : cluster.runtimes) {
+    const auto read = [&] {
+      while (runtime->visits() < 200 && runtime->now() < deadline) {
+        const auto done = std::make_shared<std::promise<void>>();  // shared: with the node's thread
+        runtime->fence(deadline, Trust::kLeader, [done](const Status&) {
+          EXPECT_TRUE(is_node_thread);
+          done->set_value();
+        });
+        done->get_future().get();
+      }
+    };
+    std::thread other(read);
+    read();
+    other.join();
+    EXPECT_GE(runtime->visits(), 200U);
+  }
+}
+
+TEST(RuntimeVisit, AnEmbeddedNodeIsNeverVisitedForAWrite) {
   VisitedCluster cluster(3, /*room=*/0);
   for (int i = 0; i < 200; ++i) (void)write_as_worker(*cluster.runtimes[0]);
   cluster.expect_no_visits(1'000, "value");

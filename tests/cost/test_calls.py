@@ -3,11 +3,13 @@
 takes more than call_budgets.txt allows. Needs root and perf.
 
 The loads and the counting are those of bench/unhurried, so timers and heartbeats are included.
+The rows named ask-* are GETs in a second cluster, which has no leases, and a standby too.
 A busy machine stretches a window, which then has more of those. But a regression raises the counts
 of every window. So the best window counts, and a load is repeated until it fits or time is up.
 """
 
 import contextlib
+import itertools
 import math
 import os
 import pathlib
@@ -28,8 +30,9 @@ BUDGETS = HERE / "call_budgets.txt"
 RATE = 500  # requests a second
 WINDOW_REQUESTS = 250
 WINDOWS_MIN = 2  # of each load, so that the printed counts are close to the best
-SECONDS = 10  # for all loads; each gets WINDOWS_MIN even after that
+SECONDS = 10  # for the loads of a cluster; each gets WINDOWS_MIN even after that
 CLUSTERS_MAX = 3
+ASKING = ("ask-follower", "ask-leader", "ask-standby")
 
 
 def read_budgets():
@@ -37,9 +40,8 @@ def read_budgets():
     return {name: (float(calls), float(packets)) for name, calls, packets in rows}
 
 
-def fits(name, budget, cluster, clients, deadline):
+def fits(name, budget, cluster, clients, requests, deadline):
     calls_max, packets_max = budget
-    requests = paced.LOADS[name].requests(clients)
     paced.run(requests, RATE, paced.LEAD_IN)
     calls = packets = math.inf
     windows, is_within = 0, False
@@ -48,27 +50,63 @@ def fits(name, budget, cluster, clients, deadline):
                                 lambda: len(paced.run(requests, RATE, WINDOW_REQUESTS)))
         calls, packets = min(calls, counts.calls), min(packets, counts.packets)
         windows, is_within = windows + 1, calls <= calls_max and packets <= packets_max
-    print(f"{name:9} {calls:4.1f} of {calls_max:4.1f} system calls, {packets:5.2f} of "
+    print(f"{name:12} {calls:4.1f} of {calls_max:4.1f} system calls, {packets:5.2f} of "
           f"{packets_max:5.2f} packets, best of {windows}{'' if is_within else ': TOO MANY'}",
           flush=True)
     return is_within
 
 
-def all_fit(budgets, cluster):
+def filled(cluster):
     ports = [node.client_port for node in servers.followers_first(cluster)]
     clients = paced.Clients(waits=False)
     with clients.at(ports):
         clients.fill()
+    return clients, ports
+
+
+def writes_fit(budgets, _all_nodes, cluster):
+    clients, ports = filled(cluster)
     deadline = time.monotonic() + SECONDS
     results = []
-    for name in sorted(budgets, key=list(paced.LOADS).index):  # their order matters
+    for name in (name for name in paced.LOADS if name in budgets):  # their order matters
         with clients.at(ports):
-            results.append(fits(name, budgets[name], cluster, clients, deadline))
+            requests = paced.LOADS[name].requests(clients)
+            results.append(fits(name, budgets[name], cluster, clients, requests, deadline))
+    return all(results)
+
+
+def reads_fit(budgets, all_nodes, cluster):
+    standby = all_nodes.add("n4", *nodes.free_ports(2), [cluster[0].peer], ["--non-voting"])
+    standby.start()
+    standby.wait_ok()
+    clients, ports = filled(cluster)
+    get, found = paced.array(b"GET", paced.key(1)), paced.bulk(paced.value(1))
+    deadline = time.monotonic() + SECONDS
+    results = []
+    for name, port in zip(ASKING, (ports[0], ports[-1], standby.client_port)):
+        with clients.at(ports):
+            requests = itertools.starmap(clients.connect(port).read, itertools.repeat((get, found)))
+            results.append(
+                fits(name, budgets[name], [*cluster, standby], clients, requests, deadline))
     return all(results)
 
 
 def term_of(cluster):
     return nodes.leader_of(cluster).status()["term"]
+
+
+def cluster_fits(network, flags, all_fit, budgets):
+    # After an election, a follower has had clients, and so costs more. Only a new cluster helps.
+    for _ in range(CLUSTERS_MAX):
+        with network.entered(), nodes.Nodes() as all_nodes:
+            cluster = all_nodes.cluster(3, flags)
+            term = term_of(cluster)
+            if all_fit(budgets, all_nodes, cluster):
+                return True
+            if term_of(cluster) == term:
+                break
+        print("an election has distorted these counts")
+    return False
 
 
 def main():
@@ -83,16 +121,10 @@ def main():
     with contextlib.suppress(PermissionError):
         os.sched_setscheduler(0, os.SCHED_RR, os.sched_param(1))
     budgets = read_budgets()
-    # After an election, a follower has had clients, and so costs more. Only a new cluster helps.
-    for _ in range(CLUSTERS_MAX):
-        with network.entered(), nodes.Nodes() as all_nodes:
-            cluster = all_nodes.cluster(3)
-            term = term_of(cluster)
-            if all_fit(budgets, cluster):
-                return
-            if term_of(cluster) == term:
-                break
-        print("an election has distorted these counts")
+    assert set(budgets) <= {*paced.LOADS, *ASKING}, f"{BUDGETS.name} names an unknown load"
+    if all([cluster_fits(network, (), writes_fit, budgets),
+            cluster_fits(network, ("--leases", "off"), reads_fit, budgets)]):
+        return
     sys.exit(f"A request takes too many system calls or packets; `strace -f` shows which. If they "
              f"are worth their cost, raise {BUDGETS.name}.")
 

@@ -236,6 +236,7 @@ void Peers::post_to(NodeId node, const PeerMessage& message, Via via) {
   Pieces frame = encode_frame(heading_to(cluster_, node), message);
   const bool relayed = way != ways_.end() && relay(node, message, frame);
   if (address.empty() || (relayed && alone)) return;
+  if (via == Via::kQuestion) return network_.ask(address, std::move(frame));
   if (via == Via::kAnswer) return network_.answer(address, std::move(frame), probe_interval_);
   network_.send(address, lane_of(message), std::move(frame));
 }

@@ -83,8 +83,8 @@ class Peers {
   }
   void reply_as(ClusterId cluster, const std::string& address, const Heading& heading,
                 const PeerMessage& message);
-  // kAnswer: through Network::answer().
-  enum class Via : uint8_t { kOwnLink, kAnswer };
+  // kQuestion: through Network::ask(). kAnswer: through Network::answer().
+  enum class Via : uint8_t { kOwnLink, kQuestion, kAnswer };
   // The rest requires that enter() was called.
   // `node` may also be a stranger that this node has heard.
   void post_to(NodeId node, const PeerMessage& message, Via via = Via::kOwnLink);

@@ -58,8 +58,11 @@ void Availability::watch_entry_bytes(Instant now, Instant previous_sample) {
   const NodeId sender = node_.peers().incarnations().incarnation_of(leader);
   const uint64_t bytes = leader ? network_.bytes_received(sender, Lane::kLog).value_or(0) : 0;
   const uint64_t before = std::exchange(leader_bytes_, bytes);
+  // The pings of read barriers take the log lane too. They must not delay an election.
+  constexpr uint64_t kPingBytesMax = 192;  // with the frame's header, and TLS
+  const uint64_t of_pings = std::exchange(pings_, 0) * kPingBytesMax;
   // The first count of a connection is its handshake.
-  if (before == 0 || bytes <= before) return;
+  if (before == 0 || bytes <= before + of_pings) return;
   // A whole entry has restarted the timer already, at its exact time. And a leader that has stopped
   // its heartbeats must not keep its followers by other messages.
   const Instant heard = node_.replica().leader_heard();

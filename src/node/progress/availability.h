@@ -54,6 +54,8 @@ class Availability {
 
   // A whole message from the leader has arrived on the log lane, and has no entries.
   void on_other_log_message(Instant now) { other_log_message_ = now; }
+  // A ping has arrived, perhaps on the log lane.
+  void on_ping() { ++pings_; }
 
   // ---- what the leader withholds ----
 
@@ -200,6 +202,7 @@ class Availability {
   Instant unfit_until_ = Instant::min();  // it lost large packets when it last led
 
   uint64_t leader_bytes_ = 0;  // on the leader's log connection, at the last sample
+  uint64_t pings_ = 0;         // since then
   Instant other_log_message_ = Instant::min();
 
   Sequence own_applied_;

@@ -28,19 +28,27 @@ std::optional<FenceAsker::Asked> FenceAsker::ask(Instant now) {
   if (waiting_.empty() || asked_.size() >= kFenceQuestionsMax) return {};
   ++last_nonce_;
   const bool quorum = std::exchange(quorum_, false);
-  asked_.emplace(last_nonce_, Question{now, quorum, /*again=*/false, std::exchange(waiting_, {})});
+  last_asked_ = now;
+  asked_.emplace(last_nonce_,
+                 Question{now, now, quorum, /*again=*/false, std::exchange(waiting_, {})});
   return Asked{last_nonce_, quorum};
 }
 
-void FenceAsker::on_answer(Nonce nonce, LogIndex index) {
+std::optional<Instant> FenceAsker::on_answer(Nonce nonce, LogIndex index) {
   const auto found = asked_.find(nonce);
-  if (found == asked_.end()) return;  // answered before, or all its reads are over
+  if (found == asked_.end()) return {};  // answered before, or all its reads are over
+  const Instant first_at = found->second.first_at;
   answered_.add(index, std::move(found->second.reads));
   asked_.erase(found);
+  return first_at;
 }
 
 void FenceAsker::ask_again(Instant asked_before) {
-  for (auto& [nonce, question] : asked_) question.again |= question.at < asked_before;
+  for (auto& [nonce, question] : asked_) {
+    if (question.at >= asked_before) continue;
+    question.again = true;
+    if (asked_before != kNever) last_overdue_ = asked_before;
+  }
 }
 
 void FenceAsker::on_applied(LogIndex applied) {
@@ -136,9 +144,9 @@ bool FenceRounds::may_begin() const {
   return !waiting_.empty() && begun_.size() < kFenceRoundsMax;
 }
 
-Round FenceRounds::begin(LogIndex index) {
+Round FenceRounds::begin(Instant now, LogIndex index) {
   ++latest_;
-  begun_.push_back({latest_, index, std::exchange(waiting_, {})});
+  begun_.push_back({latest_, index, voters_.on_begin(now, latest_), std::exchange(waiting_, {})});
   return latest_;
 }
 
@@ -146,6 +154,20 @@ void FenceRounds::on_echo(NodeId member, Round round) {
   if (round > latest_) return;  // of a term that is not ours: nothing of ours was echoed
   Round& echoed = echoed_[member];
   echoed = std::max(echoed, round);
+  voters_.on_echo(member, round);
+}
+
+// The echo of a later round confirms the overdue one too.
+void FenceRounds::review_voters(Instant now, const consensus::Configuration& configuration) {
+  voters_.choose(now, configuration);
+  if (now >= next_deadline()) voters_.race(now, ++latest_);
+}
+
+Instant FenceRounds::next_deadline() const {
+  for (const Begun& begun : begun_) {
+    if (begun.round > voters_.for_all()) return begun.overdue;
+  }
+  return kNever;
 }
 
 void FenceRounds::keep(const consensus::Configuration& configuration) {

@@ -8,12 +8,14 @@
 // holds; else, or if the question trusts no clock, when a majority of the voters has echoed a round
 // that began after the question came: then nobody else led when it came, and nothing can have been
 // acknowledged that the index does not cover. One round serves all that waited. With up to three
-// voters, a voter's question needs no round: see answer_pairs().
+// voters, a voter's question needs no round: see answer_pairs(). round_voters.h chooses the voters
+// that are asked to echo a round.
 //
 // Source: Ongaro, "Consensus: Bridging Theory and Practice" (2014), section 6.4.
 // One thread.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <deque>
 #include <functional>
@@ -26,6 +28,7 @@
 #include "consensus/configuration.h"
 #include "node/core_options.h"
 #include "node/reads/applied_waits.h"
+#include "node/reads/round_voters.h"
 #include "ram/status.h"
 
 namespace ram::node {
@@ -33,6 +36,9 @@ namespace ram::node {
 class FenceAsker {
  public:
   using Done = FenceDone;
+
+  // TCP delays an acknowledgement for at most this long, in the hope that data will carry it.
+  static constexpr Duration kFrequentGapMax = std::chrono::milliseconds(40);
 
   // `quorum`: no lease is to answer it.
   void add(Instant deadline, bool quorum, Done done);
@@ -45,10 +51,16 @@ class FenceAsker {
   // A question to be put now, if there is one: one that is to be put again, or a new one for
   // everything that waits.
   std::optional<Asked> ask(Instant now);
-  void on_answer(Nonce nonce, LogIndex index);
+  // Returns when the question was first put. Nothing: it is no longer open.
+  std::optional<Instant> on_answer(Nonce nonce, LogIndex index);
   // Has what was asked before `asked_before`, and not answered, asked again. It stays the same
   // question: its reads began before, so any answer to it will do, however late.
   void ask_again(Instant asked_before);
+  // Whether the next question should go by Network::ask(). That pays only for frequent questions.
+  // Its connection may be what has lost an overdue question, so it is then avoided for `distrust`.
+  bool asks_frequently(Instant now, Duration distrust) const {
+    return now - kFrequentGapMax < last_asked_ && now - distrust >= last_overdue_;
+  }
 
   // Ends what may go on, as `applied` is visible here.
   void on_applied(LogIndex applied);
@@ -61,6 +73,7 @@ class FenceAsker {
  private:
   using Read = AppliedWaits::Wait;
   struct Question {
+    Instant first_at;
     Instant at;
     bool quorum = false;
     bool again = false;  // is to be put once more
@@ -73,6 +86,8 @@ class FenceAsker {
   AppliedWaits answered_;
   size_t reads_ = 0;  // in all three
   Nonce last_nonce_;
+  Instant last_asked_ = Instant::min();
+  Instant last_overdue_ = Instant::min();
   Instant next_deadline_ = kNever;  // none is earlier
 };
 
@@ -98,15 +113,23 @@ class FenceRounds {
   void answer_pairs(const consensus::Configuration& configuration, NodeId self, LogIndex index,
                     const Answer& answer);
   bool has_waiting() const { return !waiting_.empty(); }
-  // Begins a round for which nothing waits; confirmed() says when it is through.
-  Round announce() { return ++latest_; }
+  // Begins a round for which nothing waits, for all voters; confirmed() says when it is through.
+  Round announce() {
+    voters_.send_to_all(++latest_);
+    return latest_;
+  }
   // A majority of `configuration`'s voters has echoed `round`, or a later one; `self` counts.
   bool confirmed(Round round, const consensus::Configuration& configuration, NodeId self) const;
   // True if another round may begin now.
   bool may_begin() const;
   // Begins a round for all that wait; `index` is max(stable, barrier) now, the barrier committed.
-  Round begin(LogIndex index);
+  Round begin(Instant now, LogIndex index);
   void on_echo(NodeId member, Round round);
+  // Call it in each pass, after answer(). Asks all voters if the chosen ones are overdue.
+  void review_voters(Instant now, const consensus::Configuration& configuration);
+  // When review_voters() must be called next.
+  Instant next_deadline() const;
+  const RoundVoters& voters() const { return voters_; }
   // Who is not among them needs not be remembered.
   void keep(const consensus::Configuration& configuration);
   // Answers what a majority of `configuration`'s voters, `self` included, has confirmed.
@@ -119,6 +142,7 @@ class FenceRounds {
   struct Begun {
     Round round;
     LogIndex index;
+    Instant overdue;  // if only the chosen voters are asked
     std::vector<Question> questions;
   };
 
@@ -126,6 +150,7 @@ class FenceRounds {
   std::deque<Begun> begun_;
   std::map<NodeId, Round> echoed_;
   Round latest_;
+  RoundVoters voters_;
 };
 
 }  // namespace ram::node

@@ -35,6 +35,24 @@ struct Reader {
   }
 };
 
+TEST(FenceAsker, AsksFrequentlyOnlyAfterARecentQuestionAndNoOverdueOne) {
+  Reader reader;
+  const auto ask = [&](Duration now) {
+    const bool is_frequent = reader.asker.asks_frequently(at(now), /*distrust=*/1s);
+    reader.read();
+    while (reader.asker.ask(at(now))) continue;
+    return is_frequent;
+  };
+  EXPECT_FALSE(ask(1s));
+  EXPECT_FALSE(ask(1'100ms));
+  reader.asker.ask_again(kNever);  // a new link or leader
+  EXPECT_TRUE(ask(1'101ms));
+  reader.asker.ask_again(at(1'102ms));
+  EXPECT_FALSE(ask(1'102ms));
+  EXPECT_FALSE(ask(2'100ms));
+  EXPECT_TRUE(ask(2'110ms));
+}
+
 TEST(FenceAsker, ReadsGoOnWhenTheirIndexIsApplied) {
   Reader reader;
   reader.read();
@@ -120,12 +138,12 @@ TEST(FenceRounds, AnswerNeedsAMajorityThatEchoedALaterRound) {
   const auto configuration = voters({kAda, kBob, kCarol});
   Leader leader;
   leader.rounds.add({kBob, Nonce(1)});
-  const Round first = leader.rounds.begin(LogIndex(5));
+  const Round first = leader.rounds.begin(at(1s), LogIndex(5));
   leader.answer(configuration);
   EXPECT_TRUE(leader.answered.empty());
   leader.rounds.on_echo(kCarol, first);
   leader.rounds.add({kBob, Nonce(2)});
-  leader.rounds.begin(LogIndex(5));
+  leader.rounds.begin(at(1s), LogIndex(5));
   leader.answer(configuration);
   EXPECT_EQ(leader.answered, (std::vector<uint64_t>{1})) << "the echo says nothing of the second";
 }
@@ -136,7 +154,7 @@ TEST(FenceRounds, AQuestionThatIsPutAgainIsAnsweredOnce) {
   leader.rounds.add({kBob, Nonce(1)});
   leader.rounds.add({kCarol, Nonce(1)});
   leader.rounds.add({kBob, Nonce(1)});
-  const Round round = leader.rounds.begin(LogIndex(5));
+  const Round round = leader.rounds.begin(at(1s), LogIndex(5));
   leader.rounds.add({kBob, Nonce(1)});
   EXPECT_FALSE(leader.rounds.may_begin()) << "the round under way answers it";
   leader.rounds.on_echo(kBob, round);
@@ -151,7 +169,7 @@ TEST(FenceRounds, StandbysAndStrangersDoNotCount) {
   configuration.servers.push_back({kDave, "", consensus::Role::kStandby});
   Leader leader;
   leader.rounds.add({kBob, Nonce(1)});
-  const Round round = leader.rounds.begin(LogIndex(5));
+  const Round round = leader.rounds.begin(at(1s), LogIndex(5));
   leader.rounds.on_echo(kDave, round);
   leader.rounds.on_echo(NodeId(99), round);
   leader.answer(configuration);
@@ -172,7 +190,7 @@ TEST(FenceRounds, AVotersQuestionVouchesOnlyForItself) {
   leader.answer_pairs(voters({kBob, kCarol}));
   EXPECT_TRUE(leader.answered.empty());
   leader.answer_pairs(configuration);
-  leader.rounds.begin(LogIndex(5));
+  leader.rounds.begin(at(1s), LogIndex(5));
   leader.answer(configuration);
   EXPECT_EQ(leader.answered, std::vector<uint64_t>{2});
   EXPECT_FALSE(leader.rounds.confirmed(removal, configuration, kAda));
@@ -182,7 +200,7 @@ TEST(FenceRounds, AnEchoOfARoundThatNeverBeganIsNone) {
   Leader leader;
   leader.rounds.on_echo(kBob, Round(50));  // from another's term
   leader.rounds.add({kBob, Nonce(1)});
-  leader.rounds.begin(LogIndex(5));
+  leader.rounds.begin(at(1s), LogIndex(5));
   leader.answer(voters({kAda, kBob, kCarol}));
   EXPECT_TRUE(leader.answered.empty());
 }
@@ -215,7 +233,7 @@ TEST(FenceRounds, WhoIsGoneIsForgotten) {
 TEST(FenceRounds, ALoneVoterConfirmsItself) {
   Leader leader;
   leader.rounds.add({kAda, Nonce(1)});
-  leader.rounds.begin(LogIndex(5));
+  leader.rounds.begin(at(1s), LogIndex(5));
   leader.answer(voters({kAda}));
   EXPECT_EQ(leader.answered.size(), 1u);
 }

@@ -42,6 +42,7 @@ class WaitingReads {
 
   bool waits_for_entries() const { return !entries_.empty(); }
   FenceAsker& asker() { return asker_; }
+  const FenceAsker& asker() const { return asker_; }
   const Counts& counts() const { return counts_; }
 
  private:

@@ -2,6 +2,7 @@
 
 #include <string_view>
 
+#include "ram/event.h"
 #include "ram/node_status.h"
 
 namespace ram {
