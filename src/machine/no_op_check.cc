@@ -1,6 +1,7 @@
 #include "machine/no_op_check.h"
 
 #include "base/table_name.h"
+#include "base/users_table.h"
 #include "machine/shard_table.h"
 #include "machine/staging.h"
 #include "machine/steps.h"
@@ -42,6 +43,15 @@ bool may_run(OperationKind kind, bool key_exists) {
   return !key_exists && !sets_ttl && !value::may_grow(kind);
 }
 
+bool is_user_unchanged(const store::Store& store, const value::Condition& condition) {
+  const store::Table* const users = store.find_table(kUsersTable);
+  const store::Entry* const row =
+      users == nullptr ? nullptr : store.find(*users, store.key(condition.key));
+  if (row == nullptr) return condition.kind == value::ConditionKind::kAbsent;
+  return condition.kind == value::ConditionKind::kRevisionIs &&
+         condition.revision == row->revision();
+}
+
 bool has_imports(const store::Store& store) {
   const store::Table* const imports = store.find_table(value::kImportsTable);
   return imports != nullptr && store.size(*imports) > 0;
@@ -62,6 +72,11 @@ std::optional<value::Reply> NoOpCheck::reply_to(std::string_view transaction) {
   value::Reply reply;
   value::TransactionReader reader(transaction);
   for (value::Condition condition; reader.next(condition);) {
+    // The server makes a write depend on its user at a node without a lease.
+    if (condition.table == kUsersTable) {
+      if (!no_op_check::is_user_unchanged(store_, condition)) return std::nullopt;
+      continue;
+    }
     const bool wants_key = condition.kind == value::ConditionKind::kPresent;
     if (!wants_key && condition.kind != value::ConditionKind::kAbsent) return std::nullopt;
     const bool has_key = find(condition.table, condition.key) != nullptr;

@@ -5,6 +5,7 @@
 
 #include <gtest/gtest.h>
 
+#include "base/users_table.h"
 #include "machine/testing/level_two_log.h"
 #include "machine/testing/testing.h"
 #include "value/collections/guarded_pop.h"
@@ -50,6 +51,16 @@ TEST_F(NoOps, GetTheRepliesOfACommit) {
   expect_no_op(calls({{.kind = value::kSortedSetPop, .key = "absent", .delta = 1}}));
   expect_no_op(calls(
       {{.kind = value::kListPop, .key = "absent", .delta = 1, .second = value::kPopIsGuarded}}));
+}
+
+TEST_F(NoOps, MayDependOnAnUnchangedUser) {
+  const auto of_user = [] { return Transaction().in(std::string(kUsersTable)); };
+  expect_no_op(of_user().if_absent("bob").in("t").erase("absent"));
+  node_.run(of_user().put("bob", "rules"), 1);
+  const uint64_t revision = node_.machine().revision().value;
+  expect_no_op(of_user().if_revision("bob", revision).in("t").erase("absent"));
+  EXPECT_EQ(checked(of_user().if_revision("bob", revision - 1).in("t").erase("absent")), "commit");
+  EXPECT_EQ(checked(of_user().if_absent("bob").in("t").erase("absent")), "commit");
 }
 
 TEST_F(NoOps, AChangeOrAnotherKindNeedsACommit) {
