@@ -186,12 +186,13 @@ void start_changes_call(ControlCall& call, const ChangesRequest& request) {
   ReadOptions options = call.read_options();
   // The position may be from a node that is ahead of this one.
   if (options.reads == Reads::kStale) options.reads = Reads::kLocal;
-  call.node().fence(options, [changes = std::make_shared<ChangesCall>(call, request),
-                              finish = call.later()](const Status& fenced) {
-    finish([changes, fenced](Reply& reply) {
-      fenced.ok() ? changes->answer(reply) : reply.error(fenced);
-    });
-  });
+  call.node().fence(call.barrier_options(options),
+                    [changes = std::make_shared<ChangesCall>(call, request),
+                     finish = call.later()](const Status& fenced) {
+                      finish([changes, fenced](Reply& reply) {
+                        fenced.ok() ? changes->answer(reply) : reply.error(fenced);
+                      });
+                    });
 }
 
 }  // namespace ram::resp

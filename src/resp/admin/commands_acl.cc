@@ -36,7 +36,7 @@ template <class Write>
 void reply_when_current(ControlCall& call, const Write& write) {
   const Finish finish = call.later();
   Front* const front = &call.front();  // outlives the reply, which is made on its thread
-  call.node().fence(call.read_options(), [front, finish, write](const Status& status) {
+  call.node().fence(call.barrier_options(), [front, finish, write](const Status& status) {
     finish([front, status, write](Reply& reply) {
       if (!status.ok()) return reply.error(status);
       write(*front, reply);
@@ -228,7 +228,7 @@ void setuser(ControlCall& call, Reply& error) {
                                           .node = call.node(),
                                           .users = call.front().acl().shared_users(),
                                           .finish = call.later(),
-                                          .options = call.read_options(),
+                                          .options = call.barrier_options(),
                                           .names = {std::string(name)},
                                           .rules = {rules.begin(), rules.end()},
                                           .prepare = prepare_user,
@@ -246,7 +246,7 @@ void deluser(ControlCall& call, Reply& error) {
              .node = call.node(),
              .users = call.front().acl().shared_users(),
              .finish = call.later(),
-             .options = call.read_options(),
+             .options = call.barrier_options(),
              .names = {names.begin(), names.end()},
              .rules = {},
              .prepare = prepare_deletion,

@@ -267,7 +267,7 @@ std::optional<std::string> parse_kill(Words options, KillFilter& filter) {
 // node, so only a read barrier shows whether the name is wrong.
 void reply_to_unknown_user(ControlCall& call, const std::string& name) {
   Front* const front = &call.front();  // outlives the reply, which is made on its thread
-  call.node().fence(call.read_options(),
+  call.node().fence(call.barrier_options(),
                     [front, name, finish = call.later()](const Status& status) {
                       finish([front, name, status](Reply& reply) {
                         if (!status.ok()) return reply.error(status);

@@ -88,7 +88,7 @@ void default_rules(ControlCall& call, Reply& error) {
     const std::optional<Found> row = now.get(kUsersTable, access::kDefaultUser);
     reply.bulk(row ? access::Account::read(row->value).rules.text() : std::string(kRulesOfAnybody));
   };
-  call.node().fence(call.read_options(), [finish = call.later(), write](const Status& current) {
+  call.node().fence(call.barrier_options(), [finish = call.later(), write](const Status& current) {
     finish([current, write](Reply& reply) { current.ok() ? write(reply) : reply.error(current); });
   });
 }

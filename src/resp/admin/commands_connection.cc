@@ -49,7 +49,7 @@ void ping(ControlCall& call, Reply& now) {
   const bool owns = call.connection().owner() != nullptr;
   ReadOptions options = call.read_options();
   if (owns && options.reads == Reads::kStale) options.reads = Reads::kLocal;
-  if (call.node().may_read_all(options)) {
+  if (call.node().may_read_all(call.barrier_options(options))) {
     pong(message, listens, now);
     return;
   }

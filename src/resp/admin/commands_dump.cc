@@ -87,7 +87,7 @@ void start(ControlCall& call, Reply& error) {
     begin_dump(*front, id, is_part, node, reply);
   };
   const Finish finish = call.later();
-  call.node().fence(call.read_options(),
+  call.node().fence(call.barrier_options(),
                     [finish, begin, node = &call.node()](const Status& current) {
                       if (current.ok()) return node->status(answer_with(finish, begin));
                       finish([current](Reply& reply) { reply.error(current); });

@@ -66,7 +66,7 @@ void watch(ControlCall& call, Reply& now) {
   Front* const front = &call.front();
   const uint64_t id = call.connection().client().id;
   const Finish finish = call.later();
-  call.node().fence(call.read_options(), [=](const Status& fenced) {
+  call.node().fence(call.barrier_options(), [=](const Status& fenced) {
     finish([=](Reply& reply) {
       if (!fenced.ok()) return reply.error(fenced);
       Connection& connection = *front->find(id);

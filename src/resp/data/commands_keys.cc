@@ -101,13 +101,13 @@ void dbsize(ReadCall& call, Reply& reply) {
 }
 
 void dbsize_from_node(ControlCall& call, Reply& reply) {
-  if (call.node().may_read_table(call.table, call.read_options())) {
+  if (call.node().may_read_table(call.table, call.barrier_options())) {
     const std::optional<uint64_t> known = known_table_size(call.node().moment(), call.table);
     if (known) return reply.integer(*known);
   }
   call.node()
       .table(call.table)
-      .size(call.read_options(),
+      .size(call.barrier_options(),
             answer_with(call.later(), [](uint64_t size, Reply& out) { out.integer(size); }));
 }
 

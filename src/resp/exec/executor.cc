@@ -293,7 +293,8 @@ bool Executor::answer_steps(BatchResult& result, Budget budget) {
 
 void Executor::start_optimistic(bool writes) {
   const ReadOptions options{.reads = context_.reads, .timeout = std::nullopt};
-  policy_.set_fresh(context_.node->may_read_all(options) ||
+  policy_.set_fresh((options_.has_passed_barrier && !is_shared()) ||
+                    context_.node->may_read_all(options) ||
                     (!writes && may_read_named_keys(*context_.node, *transaction_, options)));
   // A transaction that writes needs no read barrier: its commit fails if its snapshot was stale.
   stage_ = policy_.is_fresh() || writes ? Stage::kAttempt : Stage::kFence;

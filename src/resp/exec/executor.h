@@ -84,8 +84,9 @@ class ExecutorPort {
 class Executor {
  public:
   struct Options {
-    bool tracks_rows;   // the client caches, and a command reads a range
-    Duration patience;  // how long it may keep restarting, counted from the first restart
+    bool tracks_rows;         // the client caches, and a command reads a range
+    bool has_passed_barrier;  // since the first request arrived
+    Duration patience;        // how long it may keep restarting, counted from the first restart
   };
   // What the connection may still do in this turn.
   struct Budget {

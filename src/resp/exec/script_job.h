@@ -101,6 +101,7 @@ struct ScriptJob {
   bool strays = false;                // it read a key that it had not declared
   bool had_conflict = false;          // it has conflicted at least once
   bool awaits_expiry = false;         // it has left the reading pool to remove an expired key
+  bool has_passed_barrier = false;    // in its read mode, since its last command arrived
   bool done_is_brief = false;         // `done` never waits, so the node's thread may call it
   uint64_t revision = 0;              // of its commit
   // The clients that were blocked when it arrived. Later ones are concurrent with it.

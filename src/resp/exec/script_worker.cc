@@ -83,6 +83,10 @@ Reads reads_of(const ScriptWorker::Jobs& jobs) {
   return reads;
 }
 
+bool have_passed_barrier(const ScriptWorker::Jobs& jobs) {
+  return std::ranges::all_of(jobs, &ScriptJob::has_passed_barrier);
+}
+
 uint64_t seed_of(const ScriptWorker* worker, const Clock& clock) {
   const auto time = static_cast<uint64_t>(clock.now().time_since_epoch().count());
   return Random(reinterpret_cast<uintptr_t>(worker) ^ time).next();
@@ -137,7 +141,8 @@ ScriptWorker::Jobs ScriptWorker::work(Jobs jobs, Duration slice, ScriptPool pool
   drop_late(jobs, tries);
   // The lookup's read barrier may need a write, which must not wait for the reservation.
   reservations_.run([&] { look_up(jobs, tries); });
-  policy_.set_fresh(node_.may_read_all({.reads = reads_of(jobs), .timeout = std::nullopt}));
+  policy_.set_fresh(have_passed_barrier(jobs) ||
+                    node_.may_read_all({.reads = reads_of(jobs), .timeout = std::nullopt}));
   // A stale snapshot must not be why a job is refused for a limit. Other pools pass such a job on
   // to the slow one, unless its whole run fits in a slice.
   const auto has_final_limits = [pool](const ScriptJob& job) {
@@ -488,7 +493,7 @@ bool ScriptWorker::fence(Jobs& jobs, const ScriptTries& tries) {
 }
 
 // Makes sure that this node knows each script that the jobs name by SHA-1, if any node has loaded
-// it.
+// it. If that takes a read barrier, the jobs need no other.
 void ScriptWorker::look_up(Jobs& jobs, const ScriptTries& tries) {
   std::vector<std::string> names;
   for (const ScriptJob& job : jobs) {
@@ -504,15 +509,17 @@ void ScriptWorker::look_up(Jobs& jobs, const ScriptTries& tries) {
       }
     }
   }
-  if (!names.empty()) {
+  if (!names.empty() && !have_passed_barrier(jobs)) {
     std::vector<std::string_view> keys(names.begin(), names.end());
     keys.push_back(value::kScriptsFlushedKey);
     std::erase_if(keys, [](std::string_view key) { return key.size() > kKeyBytesMax; });
     // Writes are tracked by key, whatever their table, so this covers cached scripts too.
     if (!node_.may_read(value::kScriptsTable, keys,
                         {.reads = Reads::kLocal, .timeout = std::nullopt})) {
+      const Reads reads = reads_of(jobs) == Reads::kStale ? Reads::kLocal : reads_of(jobs);
       // A failure can be ignored, because the next step then fails too.
-      if (fenced(node_, {.reads = Reads::kLocal, .timeout = patience_of(jobs)}).ok()) {
+      if (fenced(node_, {.reads = reads, .timeout = patience_of(jobs)}).ok()) {
+        for (ScriptJob& job : jobs) job.has_passed_barrier = true;
         on_progress(jobs, tries);
       }
     }

@@ -328,7 +328,7 @@ void Tracking::tell(Subscriber& subscriber, const std::shared_ptr<Invalidation>&
   const uint64_t behind = subscriber.under_way();
   if (behind == 0 && late.empty()) return send(subscriber, *what);
   const auto is_last_as_late = [&] { return !late.empty() && late.back().behind == behind; };
-  if (is_last_as_late() && late.back().what->is_all) return;
+  if (is_last_as_late() && late.back().what->is_all && !late.back().was_sent) return;
   if (late.size() < kLateMax) return late.push_back({what, behind});
   // The invalidations that are due earlier stay, or later replies would overtake them.
   while (is_last_as_late()) late.pop_back();
@@ -352,6 +352,22 @@ void Tracking::on_answered(Subscriber& subscriber, uint64_t written) {
     }
     if (!tracked->has_written(what.revision)) send(subscriber, what);
   }
+}
+
+// An invalidation that may also be newer than the write is sent again when it is due.
+void Tracking::send_before_write(Subscriber& subscriber, uint64_t written) {
+  TrackingState* const tracked = subscriber.state().tracked.get();
+  if (tracked == nullptr) return;
+  const auto is_older = [written](const TrackingState::Late& late) {
+    return late.what->revision != 0 && late.what->revision < written;
+  };
+  for (TrackingState::Late& late : tracked->late) {
+    const bool is_newer = written != 0 && late.what->revision >= written;
+    if (late.was_sent || is_newer || tracked->has_written(late.what->revision)) continue;
+    send(subscriber, *late.what);
+    late.was_sent = true;
+  }
+  std::erase_if(tracked->late, is_older);
 }
 
 // The delayed invalidations are sent again when they are due.

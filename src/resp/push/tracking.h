@@ -6,7 +6,7 @@
 //   client has such commands under way. With NOLOOP the change may also come from one of them.
 // - It precedes the replies to all commands that begin after its change was read. A request begins
 //   only when every change of the client's keys that was acknowledged before it has been read
-//   (tracking_barrier.h).
+//   (tracking_barrier.h). A plain write may begin earlier; its reply then follows those changes.
 // - The invalidation for a client's own write directly follows that write's reply.
 //
 // Loop thread only.
@@ -80,6 +80,9 @@ class Tracking {
   // Sends the invalidations that were delayed for the replies so far. Call it after each reply to a
   // queued command. `written`: the revision of that command's write, or 0.
   void on_answered(Subscriber& subscriber, uint64_t written);
+  // Sends the delayed invalidations that may be older than a write, whose reply is next and whose
+  // commit has served as its read barrier. `written` is as above.
+  void send_before_write(Subscriber& subscriber, uint64_t written);
   // Sends or forwards all that the clients of this front redirect to `target`, up to the present.
   void flush_redirected(uint64_t target);
   // Tells a client to drop its whole cache, or the caches whose invalidations it receives.

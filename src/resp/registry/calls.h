@@ -341,8 +341,16 @@ class ControlCall {
   // Defers the reply. The handler then writes nothing, and the result must be called exactly once.
   virtual Finish later() = 0;
 
+  // The options for a read barrier. If the request has passed one, they make this one free.
+  ReadOptions barrier_options() const { return barrier_options(read_options()); }
+  ReadOptions barrier_options(ReadOptions options) const {
+    if (has_passed_barrier) options.reads = Reads::kStale;
+    return options;
+  }
+
   const Words words;
-  std::string& table;  // the selected table; SELECT assigns it
+  std::string& table;               // the selected table; SELECT assigns it
+  bool has_passed_barrier = false;  // since the request arrived
 
  protected:
   ~ControlCall() = default;

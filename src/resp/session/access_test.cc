@@ -311,7 +311,7 @@ TEST_F(AccessTest, WithoutALeaseAFenceIsAskedForFirst) {
   settle();
   EXPECT_EQ(bob.replies(), "$-1\r\n");
   fake_node().fence_status = [] { return Status::unavailable("no leader is known"); };
-  EXPECT_EQ(ask(bob, "SET a 1\r\n"), "-CLUSTERDOWN no leader is known\r\n");
+  EXPECT_EQ(ask(bob, "INCRBYFLOAT a 1\r\n"), "-CLUSTERDOWN no leader is known\r\n");
   // A command that concerns only this node does not wait for other nodes.
   const size_t fences = fake_node().fences;
   EXPECT_EQ(ask(bob, "CLIENT GETNAME\r\n"), "$-1\r\n");

@@ -45,6 +45,8 @@ class AclCache {
   void look_at(CachedUser& cached) {
     if (cached.turn != turn_) look(cached);
   }
+  // The same, also if it was.
+  void look(CachedUser& cached);
   // Null: there is no user of that name.
   std::shared_ptr<CachedUser> find(std::string_view name);
   const std::shared_ptr<CachedUser>& default_user() const { return default_user_; }
@@ -74,8 +76,6 @@ class AclCache {
   AccessRequest& request() { return request_; }
 
  private:
-  void look(CachedUser& cached);
-
   const Node& node_;
   const std::shared_ptr<access::Users> users_;
   uint64_t turn_ = 1;

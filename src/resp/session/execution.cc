@@ -57,7 +57,9 @@ Execution::Execution(Front& front, Connection& connection, const RequestContext&
       options_(std::move(options)),
       tracks_rows_(options_.is_tracked && reads_a_range(*transaction)),
       executor_(*this, context,
-                {.tracks_rows = tracks_rows_, .patience = front.options().patience()},
+                {.tracks_rows = tracks_rows_,
+                 .has_passed_barrier = options_.has_passed_barrier,
+                 .patience = front.options().patience()},
                 transaction) {
   // Spares a first try that would fail on the stamps of absent keys.
   if (!transaction->watches.empty()) renew_watches(*transaction);
@@ -116,6 +118,8 @@ void Execution::hand_to_worker(std::shared_ptr<const Transaction> transaction, b
              {.transaction = std::move(transaction),
               .call = *call_,
               .is_tracked = options_.is_tracked,
+              // The other requests of a row may have arrived later.
+              .has_passed_barrier = options_.has_passed_barrier && !is_row,
               .owner = options_.owner,
               .is_row = is_row,
               .replies = from_worker_.get()});
@@ -152,6 +156,7 @@ bool Execution::run_control(const Deferred& command, std::string& reply) {
   Reply to(reply, connection_.client().version);
   if (!call_) {
     ClientCall control(front_, connection_, command.words(), /*in_transaction=*/true);
+    control.has_passed_barrier = options_.has_passed_barrier;
     std::get<ControlHandler>(command.command().handler)(control, to);
     call_ = control.deferred();
     if (!call_) return true;
@@ -212,6 +217,7 @@ void submit_job(Front& front, Connection& connection, const RequestContext& cont
                 .owner = std::move(request.owner),
                 .asked = now,
                 .deadline = now + front.options().patience()};
+  job.has_passed_barrier = request.has_passed_barrier;
   const TrackingState* const tracked = connection.client().tracked.get();
   job.context.needs_own_revision = tracked != nullptr && tracked->no_loop;
   job.context.script_timeout = front.options().script_timeout;

@@ -19,8 +19,9 @@ namespace ram::resp {
 class Execution final : private ExecutorPort {
  public:
   struct Options {
-    bool is_alone = false;    // its reply is that of its only command, not an array
-    bool is_tracked = false;  // the client caches what it reads
+    bool is_alone = false;            // its reply is that of its only command, not an array
+    bool is_tracked = false;          // the client caches what it reads
+    bool has_passed_barrier = false;  // since the request arrived
     std::shared_ptr<const Owner> owner;
   };
 
@@ -79,6 +80,7 @@ struct JobRequest {
   std::shared_ptr<const Transaction> transaction;
   uint32_t call;  // from NodeCalls::begin_call()
   bool is_tracked;
+  bool has_passed_barrier = false;               // as in ScriptJob
   std::shared_ptr<const Owner> owner = nullptr;  // as in ScriptJob
   bool is_row = true;                            // likewise
   // Where the replies go. Null: they are the call's answer.

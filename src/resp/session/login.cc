@@ -214,9 +214,7 @@ Login::Admission Login::look_up(const Command& command, Words words, Position po
     if (!passed && !cannot_learn_more && !refuse(error_line(*ended))) return Admission::kWaits;
     front_.calls().leave_fence(std::exchange(fence_, 0));
     if (!passed) return cannot_learn_more ? Admission::kTaken : Admission::kRefused;
-    acl_.on_read_barrier();
-    looked_up_to_ = fence_covers_;
-    passed_as_ = client_.reads;  // no other request has run since the join
+    on_barrier(fence_covers_);  // no request has changed the read mode since the join
   }
   if (is_guess && !front_.server().serves()) {  // a dump restores its users last
     const bool told = refuse("LOADING waiting for " + std::string(kBootstrappingFromDump));
@@ -228,12 +226,27 @@ Login::Admission Login::look_up(const Command& command, Words words, Position po
   // Without a lease, only other nodes know which changes this node has missed. A command waits for
   // them only if it needs them anyway, and the cluster has users.
   const bool goes_by_what_is_known = !asks_others(command) || !acl_.has_users();
-  if (goes_by_what_is_known && !acl_.has_lease() && !needs_barrier) {
-    return grants_access(command, words) ? catch_up(position) : Admission::kTaken;
+  const bool has_lease = acl_.has_lease();
+  if (goes_by_what_is_known && !has_lease && !needs_barrier) {
+    if (!grants_access(command, words)) return Admission::kTaken;
+    // A command that needs a barrier anyway can use this one.
+    if (!asks_others(command)) return catch_up(position);
   }
-  fence_ = front_.calls().join_fence(connection_.caller(), client_.reads);
-  fence_covers_ = position.received;
+  if (command.is<WriteHandler>() && !has_lease && !needs_barrier) return Admission::kUnconfirmed;
+  join_barrier(position.received);
   return Admission::kWaits;
+}
+
+void Login::join_barrier(uint64_t received) {
+  if (fence_ != 0) return;
+  fence_ = front_.calls().join_fence(connection_.caller(), client_.reads);
+  fence_covers_ = received;
+}
+
+void Login::on_barrier(uint64_t received) {
+  acl_.on_read_barrier();
+  looked_up_to_ = received;
+  passed_as_ = client_.reads;
 }
 
 // Waits for the current users, unless there is no leader to ask. An operator must still be able to
@@ -262,6 +275,11 @@ Login::Admission Login::catch_up(Position position) {
 bool Login::allows(const Command& command, Words words) {
   return acl_.request().check(cached_->user->rights, command, words, client_.next_table()).denial ==
          access::Denial::kNone;
+}
+
+bool Login::seems_to_allow(const Command& command, Words words) {
+  const access::User* const user = this->user();
+  return user != nullptr && (user->rights.are_all() || allows(command, words));
 }
 
 Login::Admission Login::admit(const Command& command, Words words, Position position,

@@ -26,7 +26,14 @@ class Front;
 
 class Login {
  public:
-  enum class Admission : uint8_t { kTaken, kRefused, kWaits };
+  enum class Admission : uint8_t {
+    kTaken,
+    kRefused,
+    kWaits,  // ask again when the connection runs
+    // A plain write, whose user may have changed at another node. Either commit it on the condition
+    // that the user is still at revision(), or call join_barrier() and wait.
+    kUnconfirmed,
+  };
   // Positions in the client's input.
   struct Position {
     uint64_t request;   // where the request begins
@@ -59,10 +66,17 @@ class Login {
   // Returns to the user that the client had after connecting.
   void log_out();
 
-  // Checks a request against the user's current rights. kWaits: ask again when the connection runs.
+  // Checks a request against the user's current rights.
   Admission admit(const Command& command, Words words, Position position, Refuse refuse);
-  // Whether the barrier that has just brought the user up to date also serves a read that begins at
-  // `position`. That holds until forget_barrier(), so that no read relies on an old barrier.
+  // The same, by the rights that this node knows.
+  Admission check(const Command& command, Words words, Refuse refuse);
+  // Asks for the read barrier that admit() then waits for. `received`: the end of the input.
+  void join_barrier(uint64_t received);
+  // A barrier in the client's read mode has just passed. It was requested after the input up to
+  // `received` had arrived.
+  void on_barrier(uint64_t received);
+  // Whether the barrier that has just passed also serves a read that begins at `position`. That
+  // holds until forget_barrier(), so that a pipeline that was paused relies on no old barrier.
   bool has_passed_barrier(uint64_t position) const {
     return passed_as_ == client_.reads && position < looked_up_to_;
   }
@@ -71,8 +85,17 @@ class Login {
   bool is_settled() {
     return user() != nullptr && session_.was_authenticated && cached_->is_current && fence_ == 0;
   }
-  // Whether those rights cover a request. A denial is not logged. Requires: is_settled().
+  // Whether those rights cover a request. A denial is not logged. Requires: user().
   bool allows(const Command& command, Words words);
+  // Whether the client is authenticated and may run a request, by the rights that this node knows.
+  bool seems_to_allow(const Command& command, Words words);
+  // A commit has confirmed that.
+  void on_confirmed() { session_.was_authenticated = true; }
+  // Of the user's row in this node's memory now; 0: it has none.
+  uint64_t revision() {
+    acl_.look(*cached_);
+    return cached_->revision;
+  }
   // The error line if the user may no longer run one of the commands; otherwise empty.
   std::string lost_rights(const Transaction& transaction);
   // Whether the user may still have the client's subscriptions and watches.
@@ -97,7 +120,6 @@ class Login {
   bool is_unrestricted(const Command& command);
   Admission look_up(const Command& command, Words words, Position position, Refuse refuse);
   Admission catch_up(Position position);
-  Admission check(const Command& command, Words words, Refuse refuse);
   std::string_view name_in_question(const Command& command, Words words) const;
   bool asks_others(const Command& command) const;
 

@@ -135,7 +135,13 @@ bool Pipeline::only_awaits_writes() const {
   if (unparsed_bytes() > 0 || execution_ != nullptr || group_ != nullptr) return false;
   if (queue_.size() > kWritesMax) return false;
   for (size_t i = 0; i < queue_.size(); ++i) {
-    if (queue_[i].kind != Kind::kWrite) return false;
+    const Queued& write = queue_[i];
+    if (write.kind != Kind::kWrite) return false;
+    // One that has changed nothing may yet call the node.
+    if (write.is_unconfirmed && front_.calls().is_done(write.call) &&
+        front_.calls().revision(write.call) == 0) {
+      return false;
+    }
   }
   return true;
 }

@@ -22,6 +22,9 @@
 // The reads of one key each that are parsed together share one check of the read lease. Most
 // reads that find the queue empty never enter it (direct_reads.h).
 //
+// Without a lease, a request takes at most one barrier, which serves its user, its invalidations
+// and its reads. A plain write uses its commit instead (pipeline_unconfirmed.cc).
+//
 // A read is executed when its reply is written, on a snapshot (Moment) taken then. That is after
 // its barrier, after the writes before it, and before any later command that it conflicts with.
 //
@@ -178,21 +181,29 @@ class Pipeline {
 
  private:
   enum class Kind : uint8_t { kRead, kBlock, kWrite, kCall };
+  // Whether a write's commit checks that its user is unchanged.
+  enum class Guard : uint8_t {
+    kNone,
+    kOpen,
+    kFailed,  // it was not applied, and is not sent again
+  };
   // A command that waits for its reply.
   struct Queued {
     const Command* command;
     Kind kind;
-    bool exclusive;             // nothing is parsed until it is answered
-    bool is_tracked = false;    // the client gets invalidations for its keys
-    bool is_unchecked = false;  // kRead: check_reads() has yet to decide on its barrier
-    uint32_t words;             // its number of entries in words_; 0: it has one in arguments_
-    uint32_t call;              // kWrite, kCall: its index in NodeCalls
-    uint32_t charge = 0;        // its part of charged_
-    SlotRange slots{};          // empty without --shard
-    uint64_t fence;             // kRead: the barrier to wait for; 0: none
-    AnswerWriter answer;        // kWrite
-    uint64_t begin;             // the input it still needs begins here
-    Instant asked{};            // when its last byte was read
+    bool exclusive;               // nothing is parsed until it is answered
+    bool is_tracked = false;      // the client gets invalidations for its keys
+    bool is_unchecked = false;    // kRead: check_reads() has yet to decide on its barrier
+    uint32_t words;               // its number of entries in words_; 0: it has one in arguments_
+    uint32_t call;                // kWrite, kCall: its index in NodeCalls
+    uint32_t charge = 0;          // its part of charged_
+    SlotRange slots{};            // empty without --shard
+    bool is_unconfirmed = false;  // kWrite: it has skipped a barrier, and keeps its words
+    Guard guard = Guard::kNone;   // of such a write
+    uint64_t fence;               // kRead: the barrier to wait for; 0: none
+    AnswerWriter answer;          // kWrite
+    uint64_t begin;               // the input it still needs begins here
+    Instant asked{};              // when its last byte was read
   };
   // The rest of a Queued of kBlock.
   struct Block {
@@ -307,8 +318,24 @@ class Pipeline {
   bool restart_alone(Queued& queued, Reply& to);
   void answer_followers();
 
+  // Whether a barrier has just passed that the current request can use.
+  bool has_passed_barrier() const;
   // The barrier for a read that begins at `position`, and cannot be answered at once.
   uint64_t barrier_for(uint64_t position);
+
+  // pipeline_unconfirmed.cc
+  // As dispatch(), but only if the request is a plain write that goes straight to the log.
+  bool dispatch_unconfirmed();
+  // Its last step. `needs_guard`: nothing else confirms the user's rights.
+  bool send_unconfirmed(const Command& command, Words words, bool needs_guard);
+  // As answer_write(). It may have to wait for a barrier after all, or send the write again.
+  bool answer_unconfirmed(Queued& write);
+  // Returns null, and leaves `batch` empty, if the write cannot go straight to the log.
+  AnswerWriter encode_write(const Command& command, Words words, Batch& batch);
+  // Returns false if it has to wait for more results.
+  bool settle_guards();
+  bool send_again(Queued& write, Words words);
+  bool confirm_cache(const Queued& write, const Status& failure);
 
   // pipeline_tracking.cc, for a client with a cache.
   // As dispatch(), once the request has passed the TrackingBarrier.
@@ -378,6 +405,10 @@ class Pipeline {
   bool expects_long_read_ = false;
   bool is_answer_postponed_ = false;
 
+  bool must_commit_ = false;       // in dispatch_unconfirmed(), where nothing is refused
+  size_t open_guards_ = 0;         // queued writes with Guard::kOpen
+  uint64_t guarded_revision_ = 0;  // of the user, for all of them
+
   Burst burst_;
   size_t admitted_ = 0;
   size_t charged_ = 0;
@@ -399,6 +430,7 @@ class Pipeline {
   std::unique_ptr<Execution> execution_;  // of the EXEC at the front
   std::unique_ptr<BlockedCommand> blocked_;  // the call at the front, if it is one
   std::shared_ptr<Transaction> scripts_;     // the scripts parsed in this turn
+  bool scripts_have_barrier_ = false;        // one has passed since all of them arrived
   Fifo<Block> blocks_;                       // the queued blocks, except the one in execution_
   std::weak_ptr<Moment> blocks_moment_;      // the snapshot that the latest blocks share
   size_t blocks_sent_ = 0;

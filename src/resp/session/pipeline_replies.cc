@@ -149,7 +149,7 @@ bool Pipeline::answer(Queued& queued, std::optional<Taken>& taken) {
     case Kind::kBlock:
       return answer_block(queued);
     case Kind::kWrite:
-      return answer_write(queued);
+      return queued.is_unconfirmed ? answer_unconfirmed(queued) : answer_write(queued);
     case Kind::kCall:
       return answer_call(queued);
   }

@@ -64,7 +64,7 @@ bool is_http(Words words) {
 bool Pipeline::parse() {
   bool taken = false;
   stalled_ = true;
-  connection_.login().forget_barrier();
+  if (!held_) connection_.login().forget_barrier();
   const size_t first = queue_.size();
   const size_t first_word = words_.size();
   bool is_output_full = connection_.is_output_full();
@@ -171,9 +171,19 @@ bool Pipeline::dispatch() {
   const Login::Admission admission =
       connection_.login().admit(*command, words, {.request = parsed_, .received = input_.end()},
                                 [this](std::string_view error) { return refuse(error); });
-  if (admission != Login::Admission::kTaken) {
-    if (admission == Login::Admission::kRefused) on_rejected();
-    return admission == Login::Admission::kRefused;
+  const bool needs_guard = admission != Login::Admission::kTaken || open_guards_ > 0;
+  if (needs_guard) [[unlikely]] {
+    if (admission == Login::Admission::kWaits) return false;
+    if (admission == Login::Admission::kRefused) {
+      on_rejected();
+      return true;
+    }
+    // A guarded write may have to be sent again, so only reads and other such writes may follow it.
+    if (!must_commit_ && !command->is<ReadHandler>()) {
+      if (dispatch_unconfirmed()) return true;
+      if (admission != Login::Admission::kTaken) connection_.login().join_barrier(input_.end());
+      return false;
+    }
   }
   if (!burst_.has_write() && is_write(*command)) {
     burst_.on_first_write(scripts_ == nullptr ? number_ + 1 : number_);
@@ -243,6 +253,8 @@ bool Pipeline::dispatch() {
   const uint64_t errors_before = front_.stats().errors_replied;
   if (command->blocks != nullptr && command->blocks(words)) [[unlikely]] {
     if (!dispatch_control(*command, command->shortcut, words)) return false;
+  } else if (must_commit_) [[unlikely]] {
+    if (!send_unconfirmed(*command, words, needs_guard)) return false;
   } else if (!std::visit(Run{*this, *command, words}, command->handler)) {
     return false;
   }
@@ -267,7 +279,7 @@ void Pipeline::close_for(std::string_view why) {
 }
 
 bool Pipeline::refuse(std::string_view error) {
-  if (!queue_.empty()) return false;
+  if (!queue_.empty() || must_commit_) return false;
   if (client_.in_multi()) {
     client_.transaction->is_refused = true;
   } else if (client_.tracked != nullptr) {
@@ -282,6 +294,7 @@ bool Pipeline::refuse(std::string_view error) {
 bool Pipeline::dispatch_control(const Command& command, ControlHandler handler, Words words) {
   if (!queue_.empty()) return open_block_early(command);
   ClientCall call(front_, connection_, words, /*in_transaction=*/false);
+  call.has_passed_barrier = has_passed_barrier();
   const auto run = [&](Reply& to) {
     if (command.blocks == nullptr || check_numkeys(command, words, to)) handler(call, to);
     return !call.deferred();
@@ -335,7 +348,11 @@ bool Pipeline::dispatch_read(const Command& command, Words words) {
   return true;
 }
 
-// At a node without a lease, the check of the user's rights has taken a round trip already. That
+bool Pipeline::has_passed_barrier() const {
+  return connection_.login().has_passed_barrier(parsed_);
+}
+
+// Without a lease, the user's rights or the client's cache may have taken a barrier already. That
 // does not cover the removal of an expired key, which the read itself may just have started.
 uint64_t Pipeline::barrier_for(uint64_t position) {
   if (connection_.login().has_passed_barrier(position) && !has_removals_under_way(front_.node())) {

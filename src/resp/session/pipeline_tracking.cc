@@ -59,7 +59,14 @@ bool Pipeline::may_cache_pending_key() {
   const uint64_t end = parsed_ + parser_.size();
   // Scripts that are handed over together have no place for an invalidation between their replies.
   if (scripts_ != nullptr) return end <= tracking_barrier_->admitted() && dispatch();
-  if (!tracking_barrier_->admits(end, input_.end())) return false;
+  if (!tracking_barrier_->admits(end, input_.end())) {
+    if (!tracking_barrier_->needs_barrier()) return false;
+    // The target of a REDIRECT also has to wait for the other I/O threads.
+    const bool is_sent =
+        client_.redirect_sources == 0 && !front_.acl().has_lease() && dispatch_unconfirmed();
+    is_sent ? tracking_barrier_->cancel() : tracking_barrier_->join_fence();
+    return is_sent;
+  }
   if (tracking_barrier_->status().ok() || client_.in_multi()) return dispatch();
 
   // The request has used up its timeout, so it does not wait for a quorum a second time.

@@ -90,6 +90,7 @@ std::unique_ptr<Execution> Pipeline::make_execution(const std::shared_ptr<Transa
       front_, connection_, context(front_.key_events()), transaction,
       Execution::Options{.is_alone = is_alone,
                          .is_tracked = is_tracked,
+                         .has_passed_barrier = has_passed_barrier(),
                          .owner = owns ? connection_.owner() : nullptr});
 }
 
@@ -174,8 +175,10 @@ bool Pipeline::dispatch_script(const Command& command, Words words) {
         scripts_->commands.size() < kPipelinedScriptsMax && charged_ < front_.memory().window() &&
         std::get<Scripted>(scripts_->commands.back().command().handler) != Scripted::kFlush &&
         scripts_->add(command, words);
-    if (joins) charge_last(parser_.size());
-    return joins;
+    if (!joins) return false;
+    charge_last(parser_.size());
+    scripts_have_barrier_ &= has_passed_barrier();
+    return true;
   }
   if (!queue_.empty()) return false;
   auto first = std::make_shared<Transaction>();
@@ -185,6 +188,7 @@ bool Pipeline::dispatch_script(const Command& command, Words words) {
                   std::to_string(kTransactionBytesMax) + " bytes");
   }
   scripts_ = std::move(first);
+  scripts_have_barrier_ = has_passed_barrier();
   enqueue({.command = &command,
            .kind = Kind::kCall,
            .exclusive = true,
@@ -202,7 +206,8 @@ void Pipeline::hand_over_scripts() {
   submit_job(front_, connection_, context(front_.key_events()),
              {.transaction = std::exchange(scripts_, nullptr),
               .call = queue_.back().call,
-              .is_tracked = queue_.back().is_tracked});
+              .is_tracked = queue_.back().is_tracked,
+              .has_passed_barrier = scripts_have_barrier_});
 }
 
 }  // namespace ram::resp

@@ -25,6 +25,7 @@ bool TrackingBarrier::admits(uint64_t end, uint64_t received) {
   if (stage_ != Stage::kPassed) return false;
   stage_ = Stage::kIdle;
   admitted_ = received_;
+  if (fence_ != 0 && status_.ok()) connection_.login().on_barrier(received_);
   return true;
 }
 
@@ -32,13 +33,19 @@ void TrackingBarrier::begin(uint64_t received) {
   received_ = received;
   reads_ = connection_.client().reads;
   status_ = {};
+  fence_ = 0;
   stage_ = Stage::kHistory;
   covers_all_keys_ = reads_ == Reads::kStale ||
                      front_.node().may_read_all({.reads = reads_, .timeout = std::nullopt});
   const bool is_current =
       covers_all_keys_ || (!front_.tracking().awaits_write(connection_.client().id, reads_) &&
                            !connection_.pipeline().may_cache_pending_key());
-  if (!is_current) join_fence();
+  if (!is_current) stage_ = Stage::kNeedsFence;
+}
+
+void TrackingBarrier::cancel() {
+  stage_ = Stage::kIdle;
+  admitted_ = 0;  // begin() has replaced the mode and the status that it was admitted with
 }
 
 void TrackingBarrier::join_fence() {
