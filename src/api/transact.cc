@@ -119,8 +119,9 @@ class Trials {
   Next on_passed(const Status& passed) {
     const std::unique_ptr<Attempt> unsure = std::move(unsure_);
     if (!passed.ok()) return End(passed);
-    return follow(unsure == nullptr ? policy_.on_barrier(budget())
-                                    : policy_.on_recheck(inside_.still_holds(*unsure)));
+    if (unsure == nullptr) return follow(policy_.on_barrier(budget()));
+    const Step step = policy_.on_recheck(inside_.still_holds(*unsure));
+    return follow(step == Step::kReadBarrier && has_asked_ ? policy_.on_barrier(budget()) : step);
   }
 
   Next on_committed(const Result<BatchResult>& done) {
@@ -186,7 +187,9 @@ class Trials {
     if (step_ != Step::kReadBarrier) return follow(step_);
     inside_.let_go(*attempt);
     unsure_ = std::move(attempt);
-    return inside_.passage(*unsure_);
+    const Passage passage = inside_.passage(*unsure_);
+    has_asked_ = passage.kind == Passage::Kind::kAsk;
+    return passage;
   }
 
   // Requires: the last run has failed, and what it has read was current.
@@ -237,7 +240,8 @@ class Trials {
   std::optional<Kind> wrong_kind_;  // of the attempt that was sent last
   Status no_reservation_;           // the last refusal
   CallTime time_;
-  Instant sent_{};                   // the last commit
+  bool has_asked_ = false;  // the wait for `unsure_` asks the leader, which covers all keys
+  Instant sent_{};          // the last commit
   std::unique_ptr<Attempt> unsure_;  // changed nothing, and may have read a stale snapshot
 };
 

@@ -16,6 +16,8 @@ ram_test(NAME optional_headers
   SOURCES await_test.cc local_cluster_test.cc typed_table_test.cc
   DEPENDS api TIMEOUT 120 MORE)
 
+ram_test(NAME barriers SOURCES barriers_test.cc test_cluster.cc DEPENDS api TIMEOUT 120 MORE)
+
 ram_test(NAME ways_out SOURCES ways_out_test.cc test_cluster.cc DEPENDS api TIMEOUT 120)
 
 # One entry each: they mostly wait, so they run side by side.
