@@ -82,7 +82,7 @@ ErlNifFunc functions[] = {
     {"position", 1, enter<nif::position>, 0},
     {"await_key", 4, enter<nif::await_key>, 0},
     {"fence", 2, enter<nif::fence>, 0},
-    {"table_size", 3, enter<nif::table_size>, 0},
+    {"table_size", 4, enter<nif::table_size>, 0},
     {"may_read", 1, enter<nif::may_read>, 0},
     {"revision", 0, enter<nif::applied_revision>, 0},
     {"table_change", 1, enter<nif::table_change>, 0},

@@ -95,7 +95,8 @@ Term fence(ErlNifEnv* env, const Term* arguments) {
 }
 
 Term table_size(ErlNifEnv* env, const Term* arguments) {
-  const ReadOptions options{.timeout = get_timeout(env, arguments[1])};
+  const ReadOptions options{.reads = arguments[3] == atoms.lease ? Reads::kLocal : Reads::kStale,
+                            .timeout = get_timeout(env, arguments[1])};
   const std::string_view table = get_bytes(env, arguments[2]);
   return ask_node(env, arguments[0], [&](Node& node, const Reply& reply) {
     node.table(table).size(options, reply.with([](ErlNifEnv* to, uint64_t size) {

@@ -24,6 +24,8 @@
     ttl = none :: none | infinity | pos_integer(),
     %% `lease' is a linearizable read; `now' takes what this node has applied.
     reads = lease :: ram_nif:read_mode(),
+    %% Of this call. Options that outlive the call must not keep it.
+    barrier = none :: ram_node:barrier(),
     max_queue = 10000 :: pos_integer()
 }).
 
@@ -32,6 +34,9 @@
 
 %% Thrown to ram_catalog:retry/1 by a write whose guard has failed.
 -define(START_AGAIN, '$ram_table_redefined').
+
+%% Thrown to ram_catalog:write/2 by a write that has skipped its read barrier, and cannot commit.
+-define(NEEDS_BARRIER, '$ram_needs_barrier').
 
 %% Thrown to ram_catalog:read/2, with the definition that a read has found.
 -define(REDEFINED, '$ram_read_redefined').

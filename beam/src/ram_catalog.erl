@@ -3,12 +3,13 @@
 %%
 %% A write depends on the definition that it was encoded for, or on there being none. So its options
 %% carry a `guard', which {@link ram_data} commits with it. If that fails, the write starts again.
+%% So a plain write needs no read barrier for the definition, unless it is refused.
 %% A read names the definition to the NIF, which compares it in the snapshot that has the rows.
 -module(ram_catalog).
 
 -export([find/1, find/2, find_for_write/1, confirm/1, created/1, names/0, type/1, of_type/3]).
 -export([define/1, undefine/1, describe/2, locate/3, refuse_bag/1, retry/1, read/2, traverse/2]).
--export([is_ordered/1]).
+-export([look_up/1, is_ordered/1, write/2]).
 
 -include("ram.hrl").
 
@@ -21,15 +22,22 @@ find(Name) ->
 
 -spec find(binary(), ram_nif:read_mode()) -> ram_options:t() | undefined.
 find(Name, Mode) ->
-    Found =
-        case read_quickly(Name, Mode) of
-            wait -> ram_data:read(ram_key:encode(Name), #options{table = ?CATALOG, reads = Mode});
-            Quick -> Quick
-        end,
-    case Found of
-        none -> undefined;
-        Stored -> defined_as(Stored, #options{table = Name, reads = Mode})
+    look_up(#options{table = Name, reads = Mode}).
+
+%% @doc As {@link find/2}, for a call that may have passed its read barrier.
+-spec look_up(ram_options:t()) -> ram_options:t() | undefined.
+look_up(#options{table = Name, reads = Mode} = Options) ->
+    case read_quickly(Name, Mode) of
+        wait ->
+            Current = ram_data:catch_up(Options),
+            InCatalog = Current#options{table = ?CATALOG, definition = unknown},
+            if_defined(ram_data:read(ram_key:encode(Name), InCatalog), Current);
+        Quick ->
+            if_defined(Quick, Options)
     end.
+
+if_defined(none, _) -> undefined;
+if_defined(Stored, Options) -> defined_as(Stored, Options).
 
 read_quickly(Name, Mode) ->
     case ram_transaction:is_running() of
@@ -45,19 +53,18 @@ is_ordered(Name) ->
         _ -> false
     end.
 
-%% @doc Requires {@link retry/1} around it and the write.
--spec find_for_write(binary()) -> ram_options:t() | undefined.
-find_for_write(Name) ->
-    case ram_transaction:is_running() orelse read_guarded(read, #options{table = Name}) of
-        true -> find(Name);
-        {none, _} -> undefined;
-        {Stored, Options} -> defined_as(Stored, Options)
+%% @doc Requires {@link retry/1} or {@link write/2} around it and the write.
+-spec find_for_write(ram_options:t()) -> ram_options:t() | undefined.
+find_for_write(Options) ->
+    case ram_transaction:is_running() orelse read_guarded(read, Options) of
+        true -> look_up(Options);
+        {Stored, Guarded} -> if_defined(Stored, Guarded)
     end.
 
 %% @doc Raises `badarg' unless the table still has this definition.
 -spec confirm(ram_options:t()) -> ok.
-confirm(#options{table = Name, reads = Mode} = Options) ->
-    check_same(find(Name, Mode), Options).
+confirm(Options) ->
+    check_same(look_up(Options), Options).
 
 check_same(#options{definition = <<_, _/binary>>} = Now, #options{table = Name} = Options) ->
     definition(Now) =:= definition(Options) orelse
@@ -128,7 +135,8 @@ describe(_, #options{table = Table, raw = Raw} = Options) when Raw; Table =:= ?D
 describe(read, #options{table = Table, reads = Mode} = Options) ->
     case read_quickly(Table, Mode) of
         wait ->
-            {Stored, Rest} = peek(read, ?CATALOG, ram_key:encode(Table), Options),
+            {Stored, Rest} =
+                peek(read, ?CATALOG, ram_key:encode(Table), ram_data:catch_up(Options)),
             defined_as(Stored, Rest);
         Stored ->
             defined_as(Stored, Options)
@@ -143,15 +151,20 @@ describe_guarded(Kind, Options) ->
     {Stored, Guarded} = read_guarded(Kind, Options),
     defined_as(Stored, Guarded).
 
-read_guarded(Kind, #options{table = Table, timeout = Timeout} = Options) ->
+read_guarded(Kind, #options{table = Table} = Options) ->
     Key = ram_key:encode(Table),
     case ram_transaction:is_running() of
         true ->
             {ram_transaction:rely_on(?CATALOG, Key), Options};
         false ->
+            #options{barrier = Barrier, timeout = Timeout} = Current =
+                case Options of
+                    #options{barrier = skipped} -> Options;
+                    _ -> ram_data:catch_up(Kind, Options)
+                end,
             Deadline = ram_deadline:in(Timeout),
-            {Stored, Guard} = ram_node:read_for_update(Kind, ?CATALOG, Key, Deadline),
-            {Stored, Options#options{guard = Guard, timeout = ram_deadline:left(Deadline)}}
+            {Stored, Guard} = ram_node:read_for_update(Kind, ?CATALOG, Key, Barrier, Deadline),
+            {Stored, Current#options{guard = Guard, timeout = ram_deadline:left(Deadline)}}
     end.
 
 %% @doc Returns the key's bytes, and the described options. An `update' is guarded like a write, and
@@ -168,18 +181,24 @@ locate(write, Key, Options) ->
 locate(Kind, Key, Plain, #options{table = Table, ordered = Ordered} = Described) ->
     case Ordered andalso peek(Kind, Table, Plain, Described) of
         false -> {Plain, Described};
-        {none, Rest} -> {ram_key:encode_ordered(Key), Rest};
-        {_, Rest} -> {Plain, Rest#options{ordered = false, keypos = 1}}
+        {none, Rest} -> {ram_key:encode_ordered(Key), expect({if_absent, Table, Plain}, Rest)};
+        {_, Rest} ->
+            {Plain, expect({if_present, Table, Plain}, Rest#options{ordered = false, keypos = 1})}
     end.
 
+expect(Condition, #options{barrier = skipped, guard = Guard} = Options) ->
+    Options#options{guard = Guard ++ [Condition]};
+expect(_, Options) ->
+    Options.
+
 %% A read that fails as the call would, and adds no conflict to a transaction.
-peek(Kind, Table, Key, #options{reads = Mode, timeout = Timeout} = Options) ->
+peek(Kind, Table, Key, #options{reads = Mode, barrier = Barrier, timeout = Timeout} = Options) ->
     Deadline = ram_deadline:in(Timeout),
     Stored =
         case ram_transaction:is_running() of
             true -> ram_transaction:peek(Table, Key);
             false when Kind =:= read, Mode =:= now -> element(1, ram_node:read_now(Table, Key));
-            false -> element(1, ram_node:read(Kind, Table, Key, Deadline))
+            false -> element(1, ram_node:read(Kind, Table, Key, Barrier, Deadline))
         end,
     {Stored, Options#options{timeout = ram_deadline:left(Deadline)}}.
 
@@ -198,6 +217,26 @@ retry(Write) ->
         Write()
     catch
         throw:?START_AGAIN -> retry(Write)
+    end.
+
+%% @doc As {@link retry/1}, for a plain write, which gets the options to describe. Without a read
+%% lease it first goes by the definition that this node has. Only a commit can confirm that, so a
+%% write that raises `badarg' runs again, after a read barrier. It must not raise that once it has
+%% been applied. If it has nothing to commit, it must call {@link ram_data:confirm_skipped/1}.
+-spec write(ram_options:t(), fun((ram_options:t()) -> Result)) -> Result.
+write(#options{table = Table, raw = Raw} = Options, Write) ->
+    Run = fun(With) -> retry(fun() -> Write(With) end) end,
+    HasNoDefinition = Raw orelse Table =:= ?DEFAULT_TABLE,
+    case HasNoDefinition orelse ram_transaction:is_running() orelse ram_nif:may_read(none) of
+        true ->
+            Run(Options);
+        false ->
+            try
+                Run(Options#options{barrier = skipped})
+            catch
+                error:badarg -> Run(Options);
+                throw:?NEEDS_BARRIER -> Run(Options)
+            end
     end.
 
 %% @doc Calls `Read' with the options, and again with new ones if the table has been replaced since

@@ -11,7 +11,7 @@
 %% has `{{released, Value}}'.
 -module(ram_claim).
 
--export([create_table/0, acquire/5, acquire_for_fill/3, release/1, key/1, lookup/2, revoke/3]).
+-export([create_table/0, acquire/5, acquire_for_fill/4, release/1, key/1, lookup/2, revoke/3]).
 -export([names/1, report_waiting/2, waiting_nodes/1]).
 %% Where a keeper wakes up.
 -export([hold/2]).
@@ -31,6 +31,8 @@
     mark = none :: none | ram_fill_mark:t(),
     %% Until when to wait for another holder. Each try has its own timeout.
     deadline :: ram_deadline:t(),
+    %% The caller's, for the first try.
+    barrier = none :: ram_node:barrier(),
     %% Set by the keeper: its monitor of the holder, and the key's value.
     monitor :: reference() | undefined,
     value = <<>> :: binary(),
@@ -56,15 +58,15 @@ create_table() ->
 -spec acquire(binary(), term(), pid(), on_loss(), ram_deadline:t() | no_wait) ->
     {ok, pid(), ram_nif:revision()} | taken.
 acquire(Table, Name, Holder, OnLoss, Wait) ->
-    acquire(Table, Name, Holder, OnLoss, Wait, none).
+    acquire(Table, Name, Holder, OnLoss, Wait, none, none).
 
 %% @doc As {@link acquire/5} for the caller, which is not told of a loss. Also writes `Mark'.
--spec acquire_for_fill(binary(), term(), ram_fill_mark:t()) ->
+-spec acquire_for_fill(binary(), term(), ram_fill_mark:t(), ram_node:barrier()) ->
     {ok, pid(), ram_nif:revision()} | taken.
-acquire_for_fill(Table, Name, Mark) ->
-    acquire(Table, Name, self(), ignore, no_wait, Mark).
+acquire_for_fill(Table, Name, Mark, Barrier) ->
+    acquire(Table, Name, self(), ignore, no_wait, Mark, Barrier).
 
-acquire(Table, Name, Holder, OnLoss, Wait, Mark) ->
+acquire(Table, Name, Holder, OnLoss, Wait, Mark, Before) ->
     is_alive() orelse ram_config:join() =:= [] orelse
         ram_error:badarg("names and locks need Erlang distribution, to tell the pids of VMs apart"),
     Key = key(Name),
@@ -74,8 +76,8 @@ acquire(Table, Name, Holder, OnLoss, Wait, Mark) ->
                    mark = Mark, deadline = ram_deadline:in(0)},
     case Wait of
         no_wait ->
-            _ = read_holder(Table, Key, ram_deadline:in(?DEFAULT_TIMEOUT_MS)),
-            start_keeper(Claim);
+            {_, Barrier} = read_holder(Table, Key, Before, ram_deadline:in(?DEFAULT_TIMEOUT_MS)),
+            start_keeper(Claim#claim{barrier = Barrier});
         Deadline ->
             Start = fun() -> start_keeper(Claim#claim{deadline = Deadline}) end,
             ram_turns:with({Table, Key}, Deadline, Start)
@@ -131,38 +133,46 @@ ask(Keeper, Request, IfGone) ->
 -spec lookup(binary(), term()) -> pid() | undefined.
 lookup(Table, Name) ->
     Deadline = ram_deadline:in(?DEFAULT_TIMEOUT_MS),
-    case read_holder(Table, key(Name), Deadline) of
-        undefined ->
+    case read_holder(Table, key(Name), none, Deadline) of
+        {undefined, Barrier} ->
             case ram_sandbox:sees_shared_name(Table, Name) of
-                true -> read_holder(Table, ram_key:encode(Name), Deadline);
+                true -> element(1, read_holder(Table, ram_key:encode(Name), Barrier, Deadline));
                 false -> undefined
             end;
-        Holder ->
+        {Holder, _} ->
             Holder
     end.
 
 %% @doc Returns the names that have a holder, of the caller's sandbox if it is in one.
 -spec names(binary()) -> [term()].
 names(Table) ->
-    ram_sandbox:visible_names(names(Table, ram_range:hashed())).
+    Barrier = ram_node:barrier(read, none, ram_deadline:in(?DEFAULT_TIMEOUT_MS)),
+    ram_sandbox:visible_names(names(Table, ram_range:hashed(), Barrier)).
 
-names(Table, Range) ->
+names(Table, Range, Barrier) ->
     Deadline = ram_deadline:in(?DEFAULT_TIMEOUT_MS),
-    {Rows, Last, _} = ram_node:range(Table, Range, ?CHUNK_ROWS_MAX, Deadline),
+    {Rows, Last, _} = ram_node:range(Table, Range, ?CHUNK_ROWS_MAX, Barrier, Deadline),
     Held = [ram_key:decode(Key) || {Key, Stored} <- Rows, holder(Stored) =/= undefined],
     case Last of
         none -> Held;
-        _ -> Held ++ names(Table, ram_range:beyond(Last, Range))
+        _ -> Held ++ names(Table, ram_range:beyond(Last, Range), Barrier)
     end.
 
-read_holder(Table, Key, Deadline) ->
-    try ram_node:read(Table, Key, Deadline) of
-        {Stored, _} -> holder(Stored)
+%% Also returns the read barrier that it has passed. Under a lease, one call of the NIF is enough.
+read_holder(Table, Key, Before, Deadline) ->
+    try
+        case ram_nif:read(Table, Key, lease) of
+            {Stored, Change} when is_integer(Change) ->
+                {holder(Stored), Before};
+            _ ->
+                Barrier = ram_node:barrier(read, Before, Deadline),
+                {holder(element(1, ram_node:read(read, Table, Key, Barrier, Deadline))), Barrier}
+        end
     catch
         error:{timeout, _} = Reason:Stack ->
             timer:sleep(min(?QUORUM_PAUSE_MS, ram_deadline:left(Deadline))),
             ram_deadline:passed(Deadline) andalso erlang:raise(error, Reason, Stack),
-            read_holder(Table, Key, Deadline)
+            read_holder(Table, Key, Before, Deadline)
     end.
 
 %% The holder of a stored claim. A dead local holder counts as none, because a supervisor
@@ -180,7 +190,7 @@ holder(Stored) ->
 -spec revoke(binary(), term(), ram_deadline:t()) -> ok | {elsewhere, node()}.
 revoke(Table, Name, Deadline) ->
     IsLocal = fun({_, Keeper}) -> node(Keeper) =:= node() end,
-    case erase_if(IsLocal, Table, key(Name), none, Deadline) of
+    case erase_if(IsLocal, Table, key(Name), none, none, Deadline) of
         {erased, {_, Keeper}} -> release(Keeper);
         {kept, {_, Keeper}} -> {elsewhere, node(Keeper)};
         none -> ok
@@ -209,14 +219,14 @@ local_claims(Fun) ->
         error:badarg -> []
     end.
 
-erase_if(Matches, Table, Key, Mark, Deadline) ->
-    {Stored, Conditions} = ram_node:read_for_update(Table, Key, Deadline),
+erase_if(Matches, Table, Key, Mark, Barrier, Deadline) ->
+    {Stored, Conditions} = ram_node:read_for_update(read, Table, Key, Barrier, Deadline),
     Claim = decode(Stored),
     Operations = Conditions ++ [{erase, Table, Key} | [{erase, In, At} || {In, At} <- [Mark]]],
     case Claim =/= none andalso Matches(Claim) andalso ram_node:commit(Operations, Deadline) of
         false when Claim =:= none -> none;
         false -> {kept, Claim};
-        conflict -> erase_if(Matches, Table, Key, Mark, Deadline);
+        conflict -> erase_if(Matches, Table, Key, Mark, none, Deadline);
         {ok, _, _} -> {erased, Claim}
     end.
 
@@ -260,14 +270,14 @@ take(#claim{table = Table, key = Key, monitor = Monitor, deadline = Deadline} = 
     Try = fun() -> try_take(Claim, max(Deadline, ram_deadline:in(?DEFAULT_TIMEOUT_MS))) end,
     ram_watch:retry(Try, [{Table, Key}], Monitor, Deadline).
 
-try_take(#claim{table = Table, key = Key} = Claim, Deadline) ->
-    {Holder, Conditions} = holder_after_release(Table, Key, Deadline),
+try_take(#claim{table = Table, key = Key, barrier = Barrier} = Claim, Deadline) ->
+    {Holder, Conditions} = holder_after_release(Table, Key, Barrier, Deadline),
     case Holder =:= undefined andalso write(Claim, Conditions, Deadline) of
         false ->
             taken;
         conflict ->
             ram_deadline:passed(Deadline) andalso ram_reservation:give_up(),
-            try_take(Claim, Deadline);
+            try_take(Claim#claim{barrier = none}, Deadline);
         Taken ->
             Taken
     end.
@@ -277,8 +287,8 @@ try_take(#claim{table = Table, key = Key} = Claim, Deadline) ->
 %% This checks first whether the holder is alive, and then whether it has released. In the other
 %% order, a holder that releases and exits in between would seem to have died with its claim. The
 %% write would then conflict with the erase.
-holder_after_release(Table, Key, Deadline) ->
-    {Stored, Conditions} = ram_node:read_for_update(Table, Key, Deadline),
+holder_after_release(Table, Key, Barrier, Deadline) ->
+    {Stored, Conditions} = ram_node:read_for_update(read, Table, Key, Barrier, Deadline),
     Holder = holder(Stored),
     ReadAgain = fun() ->
         {Now, NewConditions} = ram_node:read_for_update(Table, Key, Deadline),
@@ -356,14 +366,16 @@ tell_loss(#claim{on_loss = ignore}) ->
 report_loss(Name) ->
     ram_telemetry:emit([name, lost], #{count => 1}, #{name => Name}).
 
-%% Retries until the key is gone. It goes by itself when this node is out of the cluster.
+%% Retries until the key is gone. It goes by itself when this node is out of the cluster. This node
+%% has applied the claim's write, so it needs no read barrier to find it.
 clean_up(#claim{table = Table, key = Key, mark = Mark} = Claim, Certainty) ->
     Deadline = ram_deadline:in(?ERASE_TIMEOUT_MS),
     try
         %% A node's writes apply in order. After this one, which erases no claim, a write that is
         %% in doubt has been applied or never will be.
         _ = Certainty =:= in_doubt andalso ram_node:commit([{erase, Table, <<>>}], Deadline),
-        erase_if(fun({_, Keeper}) -> Keeper =:= self() end, Table, Key, Mark, Deadline)
+        IsOwn = fun({_, Keeper}) -> Keeper =:= self() end,
+        erase_if(IsOwn, Table, Key, Mark, ram_node:own_commit(), Deadline)
     catch
         error:noproc ->
             none;

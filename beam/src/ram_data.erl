@@ -4,7 +4,8 @@
 -module(ram_data).
 
 -export([fetch_quickly/2, read/2, commit/2, modify/3, scan/2, range/3, range/4, size/1]).
--export([contains_quickly/2, ttl/2, version/2, table_change/1, fold/3]).
+-export([catch_up/1, catch_up/2, confirm_skipped/1, contains_quickly/2]).
+-export([ttl/2, version/2, table_change/1, fold/3]).
 -export_type([cursor/0, version/0]).
 
 -compile({no_auto_import, [size/1]}).
@@ -34,16 +35,41 @@ contains_quickly(Key, #options{table = Table, reads = Mode, raw = Raw}) ->
         false -> wait
     end.
 
+%% @doc For a linearizable call that reads several things: see {@link ram_node:barrier/3}. The wait
+%% is deducted from the timeout.
+-spec catch_up(ram_options:t()) -> ram_options:t().
+catch_up(#options{reads = now} = Options) -> Options;
+catch_up(Options) -> catch_up(read, Options).
+
+%% @doc The same, whatever the read mode. A transaction has its own barrier.
+-spec catch_up(read | write, ram_options:t()) -> ram_options:t().
+catch_up(Kind, #options{barrier = Before} = Options) ->
+    case ram_transaction:is_running() orelse Before =:= none andalso ram_nif:may_read(none) of
+        true ->
+            Options;
+        false ->
+            Deadline = deadline(Options),
+            Barrier = ram_node:barrier(Kind, Before, Deadline),
+            Options#options{barrier = Barrier, timeout = ram_deadline:left(Deadline)}
+    end.
+
+%% @doc For a write that turns out to need no commit. If it has skipped its read barrier, it returns
+%% to {@link ram_catalog:write/2}.
+-spec confirm_skipped(ram_options:t()) -> true.
+confirm_skipped(#options{barrier = skipped}) -> throw(?NEEDS_BARRIER);
+confirm_skipped(_) -> true.
+
 %% Outside a transaction, the NIF checks that the options still describe the table.
 checked(#options{table = Table, definition = unknown}) -> Table;
 checked(#options{table = Table, definition = Definition}) -> {Table, Definition}.
 
 -spec read(binary(), ram_options:t()) -> ram_node:stored().
-read(Key, #options{table = Table, reads = Mode} = Options) ->
+read(Key, #options{table = Table, reads = Mode, barrier = Barrier} = Options) ->
     case {ram_transaction:is_running(), Mode} of
         {true, _} -> ram_transaction:read(Table, Key);
         {false, now} -> element(1, ram_node:read_now(checked(Options), Key));
-        {false, lease} -> element(1, ram_node:read(checked(Options), Key, deadline(Options)))
+        {false, lease} ->
+            element(1, ram_node:read(read, checked(Options), Key, Barrier, deadline(Options)))
     end.
 
 -spec ttl(binary(), ram_options:t()) -> timeout() | none.
@@ -61,7 +87,7 @@ version(Key, #options{table = Table} = Options) ->
         true ->
             ram_transaction:version(Table, Key);
         false ->
-            _ = ram_node:fence(deadline(Options)),
+            _ = fence(Options),
             element(1, ram_node:version_now(checked(Options), Key))
     end.
 
@@ -72,7 +98,7 @@ table_change(#options{table = Table} = Options) ->
         true ->
             ram_transaction:table_change(Table);
         false ->
-            _ = ram_nif:may_read(Table) orelse ram_node:fence(deadline(Options)),
+            _ = ram_nif:may_read(Table) orelse fence(Options),
             ram_node:table_change_now(Table)
     end.
 
@@ -82,13 +108,15 @@ table_change(#options{table = Table} = Options) ->
 commit(Operations, Options) ->
     case ram_transaction:is_running() of
         true -> ram_transaction:write(Operations);
-        false -> commit(Operations, Options#options.guard, deadline(Options))
+        false -> commit(Operations, Options, deadline(Options))
     end.
 
-commit(Operations, Guard, Deadline) ->
+%% After a conflict, this node has every write that came before the commit.
+commit(Operations, #options{guard = Guard}, Deadline) ->
     case ram_node:commit(Guard ++ ram_fill_mark:cancel_fills(Operations), Deadline) of
         conflict ->
-            has_condition(Operations) andalso ram_node:still_hold(Guard, Deadline) orelse
+            has_condition(Operations) andalso
+                ram_node:still_hold(Guard, ram_node:own_commit(), Deadline) orelse
                 throw(?START_AGAIN),
             conflict;
         Outcome ->
@@ -109,7 +137,8 @@ modify(Key, Step, #options{table = Table, ttl = Ttl, guard = Guard} = Options) -
         false ->
             {Form, Decode, Change} = Step,
             Bound = {Form, Decode, ram_sandbox:bind(Change)},
-            ram_update:modify(Table, Key, Bound, Ttl, Guard, deadline(Options))
+            ram_update:modify(Table, Key, Bound, Ttl, Guard, Options#options.barrier,
+                              deadline(Options))
     end.
 
 %% @doc Returns the next rows of a table, perhaps none.
@@ -129,7 +158,7 @@ scan({Position, Skipped}, #options{table = Table, reads = Mode} = Options) ->
             true ->
                 ram_transaction:scan(Table, Position);
             false ->
-                _ = Mode =:= now orelse ram_node:fence(deadline(Options)),
+                _ = Mode =:= now orelse fence(Options),
                 erlang:delete_element(3, ram_node:scan(checked(Options), Position))
         end,
     {[Row || {Key, _} = Row <- Rows, not is_map_key(Key, Skipped)],
@@ -153,8 +182,9 @@ range(Range, Limit, Added, #options{table = Table, reads = Mode} = Options) ->
             {false, now} ->
                 erlang:delete_element(3, ram_node:range_now(checked(Options), Range, Limit));
             {false, lease} ->
-                Deadline = deadline(Options),
-                erlang:delete_element(3, ram_node:range(checked(Options), Range, Limit, Deadline))
+                Read = ram_node:range(checked(Options), Range, Limit, Options#options.barrier,
+                                      deadline(Options)),
+                erlang:delete_element(3, Read)
         end,
     {Rows, case Last of none -> done; _ -> ram_range:beyond(Last, Range) end}.
 
@@ -162,18 +192,21 @@ range(Range, Limit, Added, #options{table = Table, reads = Mode} = Options) ->
 size(#options{table = Table} = Options) ->
     case ram_transaction:is_running() of
         true -> fold(fun(_, Count) -> Count + 1 end, 0, Options);
-        false -> ram_node:table_size(Table, deadline(Options))
+        false -> ram_node:table_size(Table, Options#options.barrier, deadline(Options))
     end.
 
 -spec fold(fun(({binary(), binary()}, Acc) -> Acc), Acc, ram_options:t()) -> Acc.
 fold(Fun, Acc, Options) ->
-    fold(Fun, Acc, start, Options).
+    fold(Fun, Acc, start, catch_up(Options)).
 
 fold(_, Acc, done, _) ->
     Acc;
 fold(Fun, Acc, Cursor, Options) ->
     {Rows, Next} = scan(Cursor, Options),
     fold(Fun, lists:foldl(Fun, Acc, Rows), Next, Options).
+
+fence(#options{barrier = Barrier} = Options) ->
+    ram_node:has_passed(Barrier) orelse ram_node:fence(deadline(Options)).
 
 deadline(#options{timeout = Timeout}) ->
     ram_deadline:in(Timeout).

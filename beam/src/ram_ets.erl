@@ -146,8 +146,10 @@ open(Table) ->
 write(Table, Plan) ->
     ram_ets_table:write(Table, fun(Options) -> commit(Plan(Options), Options) end).
 
+commit([], Options) ->
+    ram_data:confirm_skipped(Options);
 commit(Operations, Options) ->
-    Operations =:= [] orelse ram_data:commit(Operations, Options) =/= conflict.
+    ram_data:commit(Operations, Options) =/= conflict.
 
 %% Single keys
 
@@ -274,7 +276,7 @@ delete(Table, Key) ->
 %% @doc Deletes exactly this object, and in a `duplicate_bag' all its copies.
 -spec delete_object(table(), tuple()) -> true.
 delete_object(Table, Object) ->
-    ?ON(Table, ram_ets_table:write(Table, fun(#options{keypos = At, bag = Bag} = Options) ->
+    ?ON(Table, ram_ets_table:update(Table, fun(#options{keypos = At, bag = Bag} = Options) ->
         case ram_ets_row:try_key(element_of(Object, At), Options) of
             bad_key -> true;
             Encoded when Bag =:= false -> delete_only(Encoded, Object, Options);
@@ -289,7 +291,7 @@ delete_only(Encoded, Object, #options{table = Name} = Options) ->
         ram_ets_row:decode(Encoded, ram_data:read(Encoded, Options), Options) =/= [Object] orelse
             commit([{erase, Name, Encoded}], Options)
     end,
-    ram_transaction:run(Delete, ram_deadline:in(?DEFAULT_TIMEOUT_MS)).
+    ram_transaction:run(Delete, Options#options.barrier, ram_deadline:in(?DEFAULT_TIMEOUT_MS)).
 
 %% @doc Deletes the objects with `Key', and returns them as {@link lookup/2} would.
 -spec take(table(), ram:key()) -> [tuple()].
@@ -300,16 +302,21 @@ take(Table, Key) ->
 %% @doc `one' is for `Ram.Table.take/2'. The type is checked here, where the commit depends on it.
 -spec take(table(), ram:key(), one | all) -> [tuple()].
 take(Table, Key, Wanted) ->
-    ?ON(Table, ram_ets_table:write(Table, fun(#options{table = Name, bag = Bag} = Options) ->
+    Take = fun(#options{table = Name, bag = Bag} = Options) ->
         Wanted =:= all orelse Bag =:= false orelse
             ram_error:badarg("take/2 returns one object, but a key of a bag can have many; use "
                              "Ram.Table.take_all/2 for this table", Table),
         Encoded = ram_ets_row:try_key(Key, Options),
         case Encoded =/= bad_key andalso ram_data:commit([{take, Name, Encoded}], Options) of
-            {ok, Row, _} when is_binary(Row) -> ram_ets_row:decode(Encoded, Row, Options);
-            _ -> []
+            {ok, Row, _} when is_binary(Row) -> {Encoded, Row, Options};
+            false -> ram_data:confirm_skipped(Options), none;
+            _ -> none
         end
-    end)).
+    end,
+    ?ON(Table, case ram_ets_table:write(Table, Take) of
+        {Encoded, Row, Options} -> ram_ets_row:decode(Encoded, Row, Options);
+        none -> []
+    end).
 
 %% @doc Atomically adds to one or more integers of the object with `Key', and returns the sums. A
 %% bare increment is for the element after the key. Bags have no counters.
@@ -360,7 +367,7 @@ setter(Other) ->
 
 %% `Absent' returns the object to start from, or else the call's result.
 modify(Table, Key, Absent, Change) ->
-    ram_ets_table:write(Table, fun(#options{keypos = At} = Options) ->
+    ram_ets_table:update(Table, fun(#options{keypos = At} = Options) ->
         Options#options.bag =:= false orelse
             ram_error:badarg("only the objects of a set or an ordered_set can be updated", Table),
         Encoded = ram_ets_row:try_key(Key, Options),

@@ -23,11 +23,16 @@
 -define(MATCH_CHUNK, 64).
 
 -spec insert([tuple()], ram_options:t()) -> true.
-insert([], _) ->
-    true;
+insert([], Options) ->
+    ram_data:confirm_skipped(Options);
 insert(Objects, Options) ->
     Rows = rows(Objects, Options),
-    append(Rows, Options) orelse insert_into_full(Rows, Options).
+    append(Rows, Options) orelse insert_into_full(Rows, committed(Options)).
+
+committed(#options{barrier = skipped} = Options) ->
+    Options#options{barrier = ram_node:own_commit()};
+committed(Options) ->
+    Options.
 
 %% Returns `false' if a row of a `bag' has no room.
 append(Rows, #options{table = Table, bag = Type} = Options) ->
@@ -35,7 +40,7 @@ append(Rows, #options{table = Table, bag = Type} = Options) ->
         {ok, Lengths, _} ->
             Due = [Key || Type =:= bag, {{Key, Bytes}, Length} <- lists:zip(Rows, Lengths),
                           is_due(byte_size(Bytes), Length)],
-            ok = try_compact(Due, Options),
+            ok = try_compact(Due, committed(Options)),
             true;
         bad_number when Type =:= bag ->
             false;
@@ -81,7 +86,8 @@ compact(Keys, Options) ->
         ok = ram_catalog:confirm(Options),
         lists:foreach(fun(Key) -> compact([Key], Options) end, Chunk)
     end,
-    ok = ram_transaction:run(Rewrite, ram_deadline:in(?DEFAULT_TIMEOUT_MS)),
+    Deadline = ram_deadline:in(?DEFAULT_TIMEOUT_MS),
+    ok = ram_transaction:run(Rewrite, Options#options.barrier, Deadline),
     compact(lists:nthtail(length(Chunk), Keys), Options).
 
 %% Without their repeats, the rows may have room. Callers take turns, because each decodes 16 MiB.
@@ -98,7 +104,7 @@ insert_into_full(Rows, #options{table = Table} = Options) ->
         true
     end,
     Deadline = ram_deadline:in(?DEFAULT_TIMEOUT_MS),
-    Run = fun() -> ram_transaction:run(Insert, Deadline) end,
+    Run = fun() -> ram_transaction:run(Insert, Options#options.barrier, Deadline) end,
     InTurn = fun() -> append(Rows, Options) orelse Run() end,
     case ram_transaction:is_running() of
         true -> Run();

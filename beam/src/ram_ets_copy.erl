@@ -20,7 +20,7 @@ tab2file(Table, File, FileOptions) ->
             {error, badtab};
         #options{keypos = At} = Options ->
             with_local(Table, ram_catalog:type(Options), At, fun(Local) ->
-                true = ram_ets:foldl(fun(Object, _) -> ets:insert(Local, Object) end, true, Table),
+                true = fold(fun(Object, _) -> ets:insert(Local, Object) end, true, Options),
                 ets:tab2file(Local, File, FileOptions)
             end)
     end.
@@ -89,11 +89,14 @@ from_dets(Table, Dets) ->
 
 -spec to_dets(ram_ets:table(), dets:tab_name()) -> dets:tab_name().
 to_dets(Table, Dets) ->
-    _ = ram_ets_table:open(Table),
+    Options = ram_ets_table:open(Table),
     ok = unless_error(dets:delete_all_objects(Dets)),
     in_chunks(fun(Objects) -> ok = unless_error(dets:insert(Dets, Objects)) end,
-              fun(Add, Chunk) -> ram_ets:foldl(Add, Chunk, Table) end),
+              fun(Add, Chunk) -> fold(Add, Chunk, Options) end),
     Dets.
+
+fold(Fun, Acc, Options) ->
+    ram_ets_select:fold(Fun, Acc, ram_ets_select:new([{'_', [], ['$_']}], forward, Options)).
 
 unless_error({error, Reason}) -> error(Reason);
 unless_error(Result) -> Result.
@@ -109,9 +112,10 @@ in_chunks(Write, Fold) ->
         Size = erlang:external_size(Object),
         case Count < ?CHUNK_OBJECTS_MAX andalso Bytes + Size =< ?CHUNK_BYTES_MAX of
             true -> {[Object | Objects], Count + 1, Bytes + Size};
+            false when Count =:= 0 -> {[Object], 1, Size};
             false -> _ = Write(lists:reverse(Objects)), {[Object], 1, Size}
         end
     end,
     {Last, _, _} = Fold(Add, {[], 0, 0}),
-    _ = Write(lists:reverse(Last)),
+    _ = Last =:= [] orelse Write(lists:reverse(Last)),
     ok.

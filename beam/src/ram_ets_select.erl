@@ -165,12 +165,18 @@ page(#query{options = Options} = Query, Limit) ->
             true -> unknown;
             false -> ram_catalog:created(Options)
         end,
-    next_page({Query#query{created = Created}, none, Limit}).
+    continue(Query#query{created = Created}, none, Limit).
 
 -spec next_page(continuation()) -> page().
-next_page({#query{} = Query, none, Limit}) ->
+next_page({#query{options = Options} = Query, Begun, Limit})
+  when Begun =:= none; tuple_size(Begun) =:= 4 ->
+    continue(Query#query{options = ram_data:catch_up(Options)}, Begun, Limit);
+next_page(Other) ->
+    ram_error:badarg("not a continuation", Other).
+
+continue(Query, none, Limit) ->
     read_page(Query, Limit, {[], Limit, Limit});
-next_page({#query{options = Options} = Query, {Key, OldVersion, Old, Objects}, Limit}) ->
+continue(#query{options = Options} = Query, {Key, OldVersion, Old, Objects}, Limit) ->
     {Version, New} = read_step(Query, fun(With) ->
         case ram_data:version(Key, With) of
             absent -> {absent, none};  % a read could find a new row, and this version can recur
@@ -187,9 +193,7 @@ next_page({#query{options = Options} = Query, {Key, OldVersion, Old, Objects}, L
     case take(Left, New, Query, {[], Limit, Limit}) of
         {full, Page, Later} -> end_page(Page, Query, begun(Key, Version, New, Later));
         Page -> read_page(Query, Limit, Page)
-    end;
-next_page(Other) ->
-    ram_error:badarg("not a continuation", Other).
+    end.
 
 %% A page is `{MatchesReversed, Missing, Limit}'. Chunks grow while too few rows match. Only then is
 %% a filter worth deriving. Between pages, a transaction may make a row match that it rules out.
@@ -230,7 +234,9 @@ beyond(Key, Range) -> ram_range:beyond(Key, Range).
 
 end_page({[], _, _}, _, _) -> '$end_of_table';
 end_page({Matches, _, _}, #query{source = done}, none) -> {lists:reverse(Matches), '$end_of_table'};
-end_page({Matches, _, Limit}, Query, Begun) -> {lists:reverse(Matches), {Query, Begun, Limit}}.
+end_page({Matches, _, Limit}, #query{options = Options} = Query, Begun) ->
+    Later = Options#options{barrier = none, timeout = ?DEFAULT_TIMEOUT_MS},
+    {lists:reverse(Matches), {Query#query{options = Later}, Begun, Limit}}.
 
 %% Edits
 
@@ -260,8 +266,9 @@ edit(Edit, #query{options = Options} = Query, Count) ->
     end,
     case Keys of
         [] -> edit(Edit, Rest, Count);
-        _ -> edit(Edit, Rest,
-                  Count + ram_transaction:run(Commit, ram_deadline:in(?DEFAULT_TIMEOUT_MS)))
+        _ ->
+            Deadline = ram_deadline:in(?DEFAULT_TIMEOUT_MS),
+            edit(Edit, Rest, Count + ram_transaction:run(Commit, Options#options.barrier, Deadline))
     end.
 
 %% For each row that changes: its key, the number of objects that were edited, and its new objects.

@@ -2,7 +2,8 @@
 %% @doc Creates, opens and describes the tables of `ram_ets'.
 -module(ram_ets_table).
 
--export([new/2, create/3, find/1, open/1, read/2, write/2, info/2, item/3, stored_name/1]).
+-export([new/2, create/3, find/1, open/1, read/2, write/2, update/2, info/2, item/3]).
+-export([stored_name/1]).
 
 -include("ram.hrl").
 
@@ -64,9 +65,10 @@ warn_of_sharing(Table) ->
     ram_log:warn_once({unnamed_table, Table}, Text).
 
 ensure(Table, Type, At) ->
-    case find(Table) of
+    Current = ram_data:catch_up(#options{table = stored_name(Table)}),
+    case ram_catalog:look_up(Current) of
         undefined ->
-            case create(Table, Type, At) of
+            case create(Table, Type, At, Current) of
                 true -> ok;
                 false -> ensure(Table, Type, At)
             end;
@@ -80,12 +82,15 @@ ensure(Table, Type, At) ->
 %% @doc Returns `false' if the table exists.
 -spec create(ram_ets:table(), ram_ets:type(), pos_integer()) -> boolean().
 create(Table, Type, At) ->
-    case ram_catalog:of_type(Type, At, #options{table = ram_options:table_name(Table)}) of
+    create(Table, Type, At, #options{table = ram_options:table_name(Table)}).
+
+create(Table, Type, At, #options{barrier = Barrier} = Named) ->
+    case ram_catalog:of_type(Type, At, Named) of
         #options{bag = false} = Options ->
             define(Options);
         Options ->
             Create = fun() -> find(Table) =:= undefined andalso create_bag(Table, Options) end,
-            ram_transaction:run(Create, ram_deadline:in(?DEFAULT_TIMEOUT_MS))
+            ram_transaction:run(Create, Barrier, ram_deadline:in(?DEFAULT_TIMEOUT_MS))
     end.
 
 create_bag(Table, Options) ->
@@ -111,10 +116,17 @@ read(Table, Read) ->
     ram_catalog:read(open(Table), fun(Options) -> Read(existing(Options, Table)) end).
 
 %% @doc Calls `Write' with the open table, and again if its commit finds that the table has changed.
+%% It is a plain write, as in {@link ram_catalog:write/2}.
 -spec write(ram_ets:table(), fun((ram_options:t()) -> Result)) -> Result.
 write(Table, Write) ->
-    Name = stored_name(Table),
-    ram_catalog:retry(fun() -> Write(existing(ram_catalog:find_for_write(Name), Table)) end).
+    Open = fun(Options) -> Write(existing(ram_catalog:find_for_write(Options), Table)) end,
+    ram_catalog:write(#options{table = stored_name(Table)}, Open).
+
+%% @doc The same for a write that reads first.
+-spec update(ram_ets:table(), fun((ram_options:t()) -> Result)) -> Result.
+update(Table, Write) ->
+    Options = #options{table = stored_name(Table)},
+    ram_catalog:retry(fun() -> Write(existing(ram_catalog:find_for_write(Options), Table)) end).
 
 -spec stored_name(ram_ets:table()) -> binary().
 stored_name(Table) when is_atom(Table) -> ram_options:table_name(Table);

@@ -78,13 +78,13 @@ is_unavailable(_) -> false.
 
 find_or_claim(Key, Wait, #options{reads = Mode} = Options) ->
     IsOverdue = ram_cluster:is_overdue(),
-    case IsOverdue andalso Mode =:= lease orelse ram_keys:fetch(Key, Options) of
-        {ok, _} = Found ->
+    case IsOverdue andalso Mode =:= lease orelse ram_keys:fetch_with_barrier(Key, Options) of
+        {{ok, _} = Found, _} ->
             Found;
         _ when IsOverdue ->
             ram_node:no_cluster();
-        error ->
-            claim(ram_catalog:locate(write, Key, Options), Wait)
+        {error, Current} ->
+            claim(ram_catalog:locate(write, Key, ram_data:catch_up(write, Current)), Wait)
     end.
 
 %% A call inside the fun of the same key only computes. The outer call stores.
@@ -98,19 +98,31 @@ claim({Key, #options{table = Table} = Options}, Wait) ->
 
 %% `Began' must cover all earlier deletions of the key. `OldNotice' must be current, or an earlier
 %% failure would pass for a new one. The caller's own read proves neither, as it may be stale.
-claim(Key, Name, #options{table = Table} = Options, Wait) ->
-    Began = ram_node:fence([{Table, Key}, {?FILLS, notice(Name)}], deadline()),
+claim(Key, Name, #options{table = Table, barrier = Barrier} = Options, Wait) ->
+    Began =
+        case ram_node:has_passed(Barrier) of
+            true -> ram_node:revision();
+            false -> ram_node:fence([{Table, Key}, {?FILLS, notice(Name)}], deadline())
+        end,
     OldNotice = element(1, ram_node:read_now(?FILLS, notice(Name))),
-    Try = fun() ->
-        case {read(Table, Key), offered(Name, Began)} of
-            {none, none} -> try_claim(Name, ram_fill_mark:of_key(Table, Key), Began, OldNotice);
+    Mark = ram_fill_mark:of_key(Table, Key),
+    Try = fun(Passed) ->
+        case {read(Table, Key, Passed), offered(Name, Began)} of
+            {none, none} -> try_claim(Name, Mark, Began, OldNotice, Passed);
             {none, Offered} -> {stored, Offered};
             {Stored, _} -> {stored, Stored}
         end
     end,
     Watched = [{Table, Key}, {?FILLS, ram_claim:key(Name)}],
     Deadline = ram_deadline:in(Wait),
-    case ram_turns:with({?FILLS, Name}, Deadline, fun() -> await(Try, Watched, Deadline) end) of
+    TryAgain = fun() -> Try(ram_node:barrier(read, none, deadline())) end,
+    InTurn = fun() ->
+        case Barrier =/= none andalso Try(Barrier) of
+            Later when Later =:= false; Later =:= taken -> await(TryAgain, Watched, Deadline);
+            Result -> Result
+        end
+    end,
+    case ram_turns:with({?FILLS, Name}, Deadline, InTurn) of
         {ok, Keeper, _} ->
             begin_fill(Key, #fill{keeper = Keeper, name = Name, conditions = []}, Options);
         {stored, Stored} ->
@@ -130,15 +142,15 @@ offered(Name, Began) ->
 
 %% The claim's last holder may have made an offer just now. After a new notice, one caller gets the
 %% claim and may store. The others only compute.
-try_claim(Name, Mark, Began, OldNotice) ->
-    case ram_claim:acquire_for_fill(?FILLS, Name, Mark) of
+try_claim(Name, Mark, Began, OldNotice, Barrier) ->
+    case ram_claim:acquire_for_fill(?FILLS, Name, Mark, Barrier) of
         {ok, Keeper, _} = Claimed ->
             case offered(Name, Began) of
                 none -> Claimed;
                 Offered -> ram_claim:release(Keeper), {stored, Offered}
             end;
         taken ->
-            case read(?FILLS, notice(Name)) of
+            case read(?FILLS, notice(Name), Barrier) of
                 New when is_binary(New), New =/= OldNotice -> unavailable;
                 _ -> ok = ram_claim:report_waiting(?FILLS, Name), taken
             end
@@ -165,14 +177,16 @@ leave_notice(#fill{keeper = Keeper, name = Name}, Options) ->
 offer(Key, Value, #fill{keeper = Keeper, name = Name, conditions = Conditions}, Options) ->
     Revision = ram_node:fence(deadline()),
     Stored = ram_options:encode_value(Key, Value, none, ram_catalog:describe(read, Options)),
-    ram_node:still_hold(Conditions, deadline()) andalso
+    ram_node:still_hold(Conditions, none, deadline()) andalso
         ram_turns:offer(lists:usort([node() | ram_claim:waiting_nodes(Keeper)]), {?FILLS, Name},
                         {Revision, Stored}).
 
 %% The claim's last holder may have finished since the key was read.
 begin_fill(Key, #fill{keeper = Keeper} = Fill, #options{table = Table} = Options) ->
     {Marks, Mark} = ram_fill_mark:of_key(Table, Key),
-    try {read(Table, Key), ram_node:read_for_update(Marks, Mark, deadline())} of
+    Barrier = case Options#options.barrier of none -> none; _ -> ram_node:own_commit() end,
+    try {read(Table, Key, Barrier),
+         ram_node:read_for_update(read, Marks, Mark, Barrier, deadline())} of
         {none, {none, _}} ->
             Fill#fill{conditions = cancelled};
         {none, {_, Conditions}} ->
@@ -242,8 +256,8 @@ is_too_large(Value) ->
 patient(Options) ->
     Options#options{reads = lease, timeout = ?DEFAULT_TIMEOUT_MS}.
 
-read(Table, Key) ->
-    element(1, ram_node:read(Table, Key, deadline())).
+read(Table, Key, Barrier) ->
+    element(1, ram_node:read(read, Table, Key, Barrier, deadline())).
 
 deadline() ->
     ram_deadline:in(?DEFAULT_TIMEOUT_MS).

@@ -2,7 +2,7 @@
 %% @doc The calls of `ram' on keys and tables, which documents them. The options are parsed.
 -module(ram_keys).
 
--export([parse_and_fetch/2, parse_and_ttl/2]).
+-export([parse_and_fetch/2, parse_and_ttl/2, fetch_with_barrier/2]).
 -export([fetch/2, put/3, put_new/3, put_new/4, delete/2, take/2, incr/3, update/4]).
 -export([get_and_update/4, expire/3, scan/2, size/1, clear/1, watch/2, watch_table/1]).
 -export_type([cursor/0]).
@@ -17,6 +17,15 @@
 -spec fetch(ram:key(), ram_options:t()) -> {ok, ram:value()} | error.
 fetch(Key, Options) ->
     fetched(ram_data:fetch_quickly(Key, Options), Key, Options).
+
+%% @doc Also returns the options with the read barrier that it has passed, if any.
+-spec fetch_with_barrier(ram:key(), ram_options:t()) ->
+    {{ok, ram:value()} | error, ram_options:t()}.
+fetch_with_barrier(Key, Options) ->
+    case ram_data:fetch_quickly(Key, Options) of
+        wait -> Current = ram_data:catch_up(Options), {fetched(wait, Key, Current), Current};
+        Tried -> {fetched(Tried, Key, Options), Options}
+    end.
 
 %% @doc If the only option is an atom as the table, the usual hit or miss needs no parsing.
 -spec parse_and_fetch(ram:key(), ram:options()) -> {ok, ram:value()} | error.
@@ -38,8 +47,10 @@ parse_and_fetch(Key, Options) ->
 misses_in_ordered_set(Table, Key) ->
     ram_nif:member(Table, Key) =:= false andalso ram_catalog:is_ordered(atom_to_binary(Table)).
 
-fetched(wait, Key, Options) ->
-    as_defined(ram_data:read(ram_options:encode_key(Key, Options), Options), Key, Options);
+fetched(wait, Key, #options{table = Table, raw = Raw} = Options) ->
+    Encoded = ram_options:encode_key(Key, Options),
+    With = if Raw; Table =:= ?DEFAULT_TABLE -> Options; true -> ram_data:catch_up(Options) end,
+    as_defined(ram_data:read(Encoded, With), Key, With);
 fetched({stored, Bytes}, Key, Options) -> as_defined(Bytes, Key, Options);
 fetched(none, Key, Options) -> as_defined(none, Key, Options);
 fetched(Found, _, _) -> Found.
@@ -66,10 +77,14 @@ describe(Kind, Options) ->
 %% Calls `Write' with the key's bytes and the described options, until its commit finds the table
 %% as described.
 write(Kind, Key, Options, Write) ->
-    ram_catalog:retry(fun() ->
-        {Bytes, Described} = ram_catalog:locate(Kind, Key, Options),
+    Run = fun(With) ->
+        {Bytes, Described} = ram_catalog:locate(Kind, Key, With),
         Write(Bytes, ram_catalog:refuse_bag(Described))
-    end).
+    end,
+    case Kind of
+        write -> ram_catalog:write(Options, Run);
+        update -> ram_catalog:retry(fun() -> Run(Options) end)
+    end.
 
 -spec put(ram:key(), ram:value(), ram_options:t()) -> ok.
 put(Key, Value, Options) ->
@@ -110,10 +125,11 @@ delete(Key, #options{table = Table} = Options) ->
 
 -spec take(ram:key(), ram_options:t()) -> {ok, ram:value()} | error.
 take(Key, #options{table = Table} = Options) ->
-    write(write, Key, Options, fun(Bytes, Described) ->
-        {ok, Taken, _} = ram_data:commit([{take, Table, Bytes}], Described),
-        decode(case is_binary(Taken) of true -> Taken; false -> none end, Described)
-    end).
+    Take = fun(Bytes, Described) ->
+        {ram_data:commit([{take, Table, Bytes}], Described), Described}
+    end,
+    {{ok, Taken, _}, With} = write(write, Key, Options, Take),
+    decode(case is_binary(Taken) of true -> Taken; false -> none end, With).
 
 -spec incr(ram:key(), integer(), ram_options:t()) -> integer().
 incr(Key, By, #options{table = Table, ttl = Ttl} = Options) when ?IS_INT64(By) ->
@@ -165,8 +181,8 @@ decode(Bytes, Options) -> {ok, ram_options:decode_value(Bytes, Options)}.
 
 -spec expire(ram:key(), ram:ttl(), ram_options:t()) -> boolean().
 expire(Key, Ttl, #options{table = Table} = Options) ->
-    ram_catalog:retry(fun() ->
-        {Bytes, Described} = ram_catalog:locate(write, Key, Options),
+    ram_catalog:write(Options, fun(With) ->
+        {Bytes, Described} = ram_catalog:locate(write, Key, With),
         Edit =
             case ram_options:ttl(Ttl) of
                 infinity -> {remove_ttl, Table, Bytes};
@@ -247,8 +263,8 @@ size(Options) ->
 
 -spec clear(ram_options:t()) -> ok.
 clear(#options{table = Table} = Options) ->
-    ram_catalog:retry(fun() ->
-        {ok, _, _} = ram_data:commit([{clear, Table}], describe(write, Options)),
+    ram_catalog:write(Options, fun(With) ->
+        {ok, _, _} = ram_data:commit([{clear, Table}], describe(write, With)),
         ok
     end).
 
@@ -260,8 +276,8 @@ watch(Key, Options) ->
 
 -spec watch_table(ram_options:t()) -> {ok, reference()}.
 watch_table(Options) ->
-    start_watch(Options, fun(#options{timeout = Left}) ->
-        ram_watch:start(all, Options#options{timeout = Left})
+    start_watch(Options, fun(#options{timeout = Left, barrier = Barrier}) ->
+        ram_watch:start(all, Options#options{timeout = Left, barrier = Barrier})
     end).
 
 start_watch(#options{timeout = Timeout} = Options, Start) ->

@@ -15,7 +15,7 @@
 -export([contains/3, read/3, ttl/2]).
 -export([scan/2, range/4, walk/4, listed_rows/4, position/1]).
 -export([cluster_time/0, expires_before/3, changed_keys/3]).
--export([await_key/4, fence/2, table_size/3, may_read/1, revision/0, table_change/1]).
+-export([await_key/4, fence/2, table_size/4, may_read/1, revision/0, table_change/1]).
 -export([commit/3, commit_dirty/3, reserve/4, release/1, new_owner/1, drop_owner/0, watch/2]).
 -export([start/1, stop/0, leave/0, available_memory/0]).
 -export([set_join/1, status/1, members/1, evict/3, may_leave/1, recover/2]).
@@ -211,8 +211,8 @@ await_key(_Ref, _Timeout, _Table, _Key) -> ?NIF.
 -spec fence(reference(), milliseconds()) -> ok.
 fence(_Ref, _Timeout) -> ?NIF.
 
--spec table_size(reference(), milliseconds(), binary()) -> ok.
-table_size(_Ref, _Timeout, _Table) -> ?NIF.
+-spec table_size(reference(), milliseconds(), binary(), read_mode()) -> ok.
+table_size(_Ref, _Timeout, _Table, _Mode) -> ?NIF.
 
 %% @doc Whether the key or table, if read after this call, needs no read barrier. With `none',
 %% whether this node has a read lease.

@@ -1,13 +1,17 @@
 %% @private
 %% @doc Blocking calls to this VM's node, on encoded keys and values. They wait for a node that is
 %% still joining, and raise its failures as errors. They know nothing of transactions.
+%%
+%% Without a read lease, each linearizable read would ask the leader. So a call that reads several
+%% things takes one {@link barrier/3}, and passes it to its reads, which then use local memory.
 -module(ram_node).
 
--export([read/3, read/4, read_for_update/3, read_for_update/4, still_hold/2, condition/4]).
--export([read_now/2, scan/2, range/4, range_now/3, position/1, fence/1, fence/2]).
--export([ttl_now/2, version_now/2, table_change_now/1, table_size/2, commit/2, watch/3]).
+-export([barrier/3, has_passed/1, own_commit/0, revision/0, fence/1, fence/2]).
+-export([read/3, read/5, read_for_update/3, read_for_update/5, still_hold/3, condition/4]).
+-export([read_now/2, scan/2, range/5, range_now/3, position/1]).
+-export([ttl_now/2, version_now/2, table_change_now/1, table_size/3, commit/2, watch/4]).
 -export([status/0, figures/0, members/0, ask/1, no_cluster/0, retry_for_quorum/2]).
--export_type([stored/0]).
+-export_type([stored/0, barrier/0]).
 
 -include("ram.hrl").
 
@@ -16,15 +20,61 @@
 -type stored() :: binary() | none.
 -type rows() :: {[ram_nif:row()], Last :: binary() | none, ram_nif:revision()}.
 
+%% The read barrier that a call has passed. With `skipped', its reads may be stale, and its commit
+%% must check them.
+-type barrier() :: none | skipped | {passed, ram_nif:epoch()}.
+
+%% @doc Takes a read barrier, unless the call has passed one, or this node has a read lease. With
+%% `write' it fails as a write that was not applied.
+-spec barrier(read | write, barrier(), ram_deadline:t()) -> barrier().
+barrier(Kind, Barrier, Deadline) ->
+    case has_passed(Barrier) orelse {ram_nif:may_read(none)} of
+        true ->
+            Barrier;
+        {true} ->
+            none;
+        {false} ->
+            Epoch = ram_nif:epoch(),
+            _ = call(Kind, fun ram_nif:fence/2, Deadline),
+            barrier(Kind, {passed, Epoch}, Deadline)
+    end.
+
+%% @doc A barrier does not count for a node that has restarted since, or is in another cluster.
+-spec has_passed(barrier()) -> boolean().
+has_passed({passed, Epoch}) -> ram_nif:epoch() =:= Epoch;
+has_passed(_) -> false.
+
+%% @doc For a call that has had the result of a commit, which is a read barrier too.
+-spec own_commit() -> barrier().
+own_commit() ->
+    {passed, ram_nif:epoch()}.
+
+%% @doc What this node has applied.
+-spec revision() -> ram_nif:revision().
+revision() ->
+    running(ram_nif:revision()).
+
 %% @doc A linearizable read. Also returns the revision that last changed the key.
 -spec read(ram_nif:table(), binary(), ram_deadline:t()) -> {stored(), ram_nif:revision()}.
 read(Table, Key, Deadline) ->
-    read(read, Table, Key, Deadline).
+    read(read, Table, Key, none, Deadline).
 
-%% @doc With `write' it fails as a write that was not applied.
--spec read(read | write, ram_nif:table(), binary(), ram_deadline:t()) ->
+%% @doc With `write' it fails as a write that was not applied. A barrier does not remove an expired
+%% key, so a read of one still waits.
+-spec read(read | write, ram_nif:table(), binary(), barrier(), ram_deadline:t()) ->
     {stored(), ram_nif:revision()}.
-read(Kind, Table, Key, Deadline) ->
+read(_, Table, Key, skipped, _) ->
+    case ram_nif:read(Table, Key, now) of
+        {_, Change} = Found when is_integer(Change) -> Found;
+        _ -> throw(?NEEDS_BARRIER)
+    end;
+read(Kind, Table, Key, {passed, _} = Barrier, Deadline) ->
+    HasExpired = ram_nif:expires_before(name(Table), Key, ram_nif:cluster_time()),
+    case has_passed(Barrier) andalso not HasExpired of
+        true -> read_now(Table, Key);
+        false -> read(Kind, Table, Key, none, Deadline)
+    end;
+read(Kind, Table, Key, none, Deadline) ->
     case ram_nif:read(Table, Key, lease) of
         {_, Change} = Found when is_integer(Change) ->
             Found;
@@ -40,25 +90,32 @@ name(Name) -> Name.
 %% @doc A linearizable read. Also returns the conditions for a commit that depends on it.
 -spec read_for_update(binary(), binary(), ram_deadline:t()) -> {stored(), [ram_nif:operation()]}.
 read_for_update(Table, Key, Deadline) ->
-    read_for_update(read, Table, Key, Deadline).
+    read_for_update(read, Table, Key, none, Deadline).
 
--spec read_for_update(read | write, binary(), binary(), ram_deadline:t()) ->
+-spec read_for_update(read | write, binary(), binary(), barrier(), ram_deadline:t()) ->
     {stored(), [ram_nif:operation()]}.
-read_for_update(Kind, Table, Key, Deadline) ->
+read_for_update(Kind, Table, Key, Barrier, Deadline) ->
     Epoch = ram_nif:epoch(),
-    {Stored, Change} = read(Kind, Table, Key, Deadline),
+    {Stored, Change} = read(Kind, Table, Key, Barrier, Deadline),
     case ram_nif:epoch() of
         Epoch -> {Stored, [{if_epoch, Epoch}, condition(Table, Key, Stored, Change)]};
-        _ -> read_for_update(Kind, Table, Key, Deadline)
+        _ -> read_for_update(Kind, Table, Key, Barrier, Deadline)
     end.
 
-%% @doc For no conditions, or those of one {@link read_for_update/3}.
--spec still_hold([ram_nif:operation()], ram_deadline:t()) -> boolean().
-still_hold([], _) ->
+%% @doc For no conditions, or those of one {@link read_for_update/3} and more on single keys.
+-spec still_hold([ram_nif:operation()], barrier(), ram_deadline:t()) -> boolean().
+still_hold([], _, _) ->
     true;
-still_hold([_, Condition] = Conditions, Deadline) ->
-    {_, Now} = read_for_update(write, element(2, Condition), element(3, Condition), Deadline),
-    Now =:= Conditions.
+still_hold([{if_epoch, Epoch} | Conditions], Barrier, Deadline) ->
+    Holds = fun(Condition) ->
+        {Table, Key} = {element(2, Condition), element(3, Condition)},
+        {Stored, Change} = read(write, Table, Key, Barrier, Deadline),
+        case Condition of
+            {if_present, _, _} -> Stored =/= none;
+            _ -> Condition =:= condition(Table, Key, Stored, Change)
+        end
+    end,
+    lists:all(Holds, Conditions) andalso ram_nif:epoch() =:= Epoch.
 
 %% @doc An absent key shares its last change with other keys and whole tables, by a hash. If one of
 %% those is busy, `if_unchanged' never holds.
@@ -96,9 +153,12 @@ scan(Table, Cursor) ->
     running(ram_nif:scan(Table, Cursor)).
 
 %% @doc A linearizable read of the start of a range. See {@link ram_nif:range/4}.
--spec range(ram_nif:table(), ram_range:t(), ram_nif:selection(), ram_deadline:t()) -> rows().
-range(Table, Range, Limit, Deadline) ->
-    case read_range(Table, Range, Limit, lease) of
+-spec range(ram_nif:table(), ram_range:t(), ram_nif:selection(), barrier(), ram_deadline:t()) ->
+    rows().
+range(Table, Range, Limit, Barrier, Deadline) ->
+    case has_passed(Barrier) orelse read_range(Table, Range, Limit, lease) of
+        true ->
+            range_now(Table, Range, Limit);
         {Rows, _, _} = Found when is_list(Rows) ->
             Found;
         _ ->
@@ -130,13 +190,17 @@ fence(Deadline) ->
 -spec fence([{binary(), binary()}, ...], ram_deadline:t()) -> ram_nif:revision().
 fence(Keys, Deadline) ->
     case lists:all(fun ram_nif:may_read/1, Keys) of
-        true -> running(ram_nif:revision());
+        true -> revision();
         false -> fence(Deadline)
     end.
 
--spec table_size(binary(), ram_deadline:t()) -> non_neg_integer().
-table_size(Table, Deadline) ->
-    call(read, fun(Ref, Timeout) -> ram_nif:table_size(Ref, Timeout, Table) end, Deadline).
+-spec table_size(binary(), barrier(), ram_deadline:t()) -> non_neg_integer().
+table_size(Table, Barrier, Deadline) ->
+    Ask = fun(Ref, Timeout) ->
+        Mode = case has_passed(Barrier) of true -> now; false -> lease end,
+        ram_nif:table_size(Ref, Timeout, Table, Mode)
+    end,
+    call(read, Ask, Deadline).
 
 -spec commit([ram_nif:operation()], ram_deadline:t()) -> ram_nif:outcome().
 commit(Operations, Deadline) ->
@@ -148,9 +212,9 @@ commit(Operations, Deadline) ->
     call(write, Commit, Deadline).
 
 %% @doc See {@link ram_nif:watch/2}. Changes that were acknowledged earlier are not sent.
--spec watch(binary(), binary() | all, ram_deadline:t()) -> reference().
-watch(Table, Key, Deadline) ->
-    _ = fence(Deadline),
+-spec watch(binary(), binary() | all, barrier(), ram_deadline:t()) -> reference().
+watch(Table, Key, Barrier, Deadline) ->
+    _ = has_passed(Barrier) orelse fence(Deadline),
     case running(ram_nif:watch(Table, Key)) of
         {ok, Watch} -> Watch;
         {error, joining, _} -> no_cluster();

@@ -14,7 +14,7 @@
 %% repeated if that removes one.
 -module(ram_transaction).
 
--export([run/2, is_running/0, read/2, peek/2, rely_on/2, ttl/2, scan/2, range/4]).
+-export([run/2, run/3, is_running/0, read/2, peek/2, rely_on/2, ttl/2, scan/2, range/4]).
 -export([version/2, own_writes/1, begin_walk/1, added_before_walk/1, write/1]).
 -export([table_change/1, after_commit/1, is_reserved/0]).
 -export_type([added/0]).
@@ -68,10 +68,20 @@ is_reserved() ->
 
 -spec run(fun(() -> Result), ram_deadline:t()) -> Result.
 run(Fun, Deadline) ->
+    run(Fun, none, Deadline).
+
+%% @doc For a call that may have passed its read barrier.
+-spec run(fun(() -> Result), ram_node:barrier(), ram_deadline:t()) -> Result.
+run(Fun, Barrier, Deadline) ->
     case get(?TRANSACTION) of
         undefined ->
             Timeout = ram_deadline:left(Deadline),
-            First = new_run(true, ram_nif:epoch(), none, Deadline),
+            Epoch = ram_nif:epoch(),
+            First =
+                case Barrier of
+                    {passed, Epoch} -> #run{epoch = Epoch, revision = ram_node:revision()};
+                    _ -> new_run(true, Epoch, none, Deadline)
+                end,
             outermost(Fun, First#run{began = ram_nif:cluster_time()}, Timeout, Deadline);
         Outer ->
             nested(Fun, Outer)

@@ -6,7 +6,7 @@
 %% commits once for each batch, after a few conflicts in a reservation. It exits when it is idle.
 -module(ram_update).
 
--export([create_table/0, modify/6, edit/4]).
+-export([create_table/0, modify/7, edit/4]).
 %% A busy combiner moves to new code here.
 -export([combine/3]).
 
@@ -39,25 +39,25 @@ create_table() ->
     ok.
 
 %% @doc If the conditions of `Guard' fail, it returns to {@link ram_catalog:retry/1}.
--spec modify(binary(), binary(), ram_step:t(), ttl(), [ram_nif:operation()], ram_deadline:t()) ->
-    term().
-modify(Table, Key, Step, Ttl, Guard, Deadline) ->
+-spec modify(binary(), binary(), ram_step:t(), ttl(), [ram_nif:operation()], ram_node:barrier(),
+             ram_deadline:t()) -> term().
+modify(Table, Key, Step, Ttl, Guard, Barrier, Deadline) ->
     Id = {Table, Key},
     Request = #request{step = Step, ttl = Ttl, guard = Guard, deadline = Deadline},
-    case combiner(Id) =:= none andalso try_alone(Id, Request) of
+    case combiner(Id) =:= none andalso try_alone(Id, Request, Barrier) of
         {done, {[Ending], _}} -> ram_reservation:unwrap(Ending);
         _ -> queue(Id, Request)
     end.
 
 %% Of concurrent tries only one could commit, and each would hold a copy of the value.
-try_alone(Id, #request{deadline = Deadline} = Request) ->
+try_alone(Id, #request{deadline = Deadline} = Request, Barrier) ->
     Row = {erlang:phash2(Id, ?SLOTS), Id, self()},
     case on_table(fun() -> begin_try(Row) end) of
         true ->
-            try (prepare(Id, [Request], 0, Deadline))(none) after end_try(Row) end;
+            try (prepare(Id, [Request], 0, Barrier, Deadline))(none) after end_try(Row) end;
         false ->
             %% Without a cluster the call fails here. In the queue, its outcome would be unknown.
-            _ = ram_nif:may_read(none) orelse ram_node:fence(Deadline),
+            _ = ram_node:barrier(read, Barrier, Deadline),
             false
     end.
 
@@ -86,12 +86,13 @@ edit(Table, Key, Value, infinity) -> {put, Table, Key, Value};
 edit(Table, Key, Value, Ttl) -> {put, Table, Key, Value, Ttl}.
 
 %% The read is linearizable, so endings that write nothing need no commit.
-prepare(_, [], _, _) ->
+prepare(_, [], _, _, _) ->
     fun(_) -> {done, {[], 0}} end;
-prepare({Table, Key} = Id, Requests, BatchMs, Deadline) ->
-    Read = ram_node:read_for_update(Table, Key, Deadline),
+prepare({Table, Key} = Id, Requests, BatchMs, Before, Deadline) ->
+    Barrier = ram_node:barrier(read, Before, Deadline),
+    Read = ram_node:read_for_update(read, Table, Key, Barrier, Deadline),
     {Holding, Failed} =
-        lists:partition(fun(Guard) -> ram_node:still_hold(Guard, Deadline) end,
+        lists:partition(fun(Guard) -> ram_node:still_hold(Guard, Barrier, Deadline) end,
                         lists:usort([Request#request.guard || Request <- Requests])),
     Checked = [case lists:member(Guard, Failed) of
                    true -> Request#request{step = {none, fun start_again/1, fun start_again/1}};
@@ -221,7 +222,7 @@ plan(Id, Waiting, BatchMs) ->
     All = Waiting ++ take_requests(?BATCH_MAX - length(Waiting)),
     Deadline = lists:max([Request#request.deadline || Request <- All]),
     Requests = [Request || Request <- All, not ram_deadline:passed(Request#request.deadline)],
-    {Requests, Deadline, fun() -> prepare(Id, Requests, BatchMs, Deadline) end}.
+    {Requests, Deadline, fun() -> prepare(Id, Requests, BatchMs, none, Deadline) end}.
 
 take_requests(0) ->
     [];

@@ -111,12 +111,12 @@ forget(Ref) ->
 
 init(Subscriber, Ref, Key, #options{table = Table, timeout = Timeout} = Options) ->
     _ = monitor(process, Subscriber),
-    try ram_node:watch(Table, Key, ram_deadline:in(Timeout)) of
+    try ram_node:watch(Table, Key, Options#options.barrier, ram_deadline:in(Timeout)) of
         Watch ->
             true = ets:insert(?RELAYS, {Ref, start_guard(Subscriber, Ref), self()}),
             Subscriber ! {Ref, started},
-            relay(#relay{subscriber = Subscriber, ref = Ref, key = Key, options = Options,
-                         watch = Watch})
+            relay(#relay{subscriber = Subscriber, ref = Ref, key = Key,
+                         options = Options#options{barrier = none}, watch = Watch})
     catch
         error:Reason:Stack -> exit({failed, Reason, Stack})
     end.

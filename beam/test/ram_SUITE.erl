@@ -367,7 +367,7 @@ a_name_does_not_leak_when_its_process_is_killed_early(_) ->
     ?assertEqual(0, claims(<<"ram.names">>)).
 
 claims(Table) ->
-    ram_node:table_size(Table, ram_deadline:in(5000)).
+    ram_node:table_size(Table, none, ram_deadline:in(5000)).
 
 a_lock_excludes_and_is_released(_) ->
     Critical = fun(Token) ->

@@ -60,7 +60,7 @@ await_lease() ->
 %% The NIFs with which `Fun' and its keepers wait for the cluster, in order.
 waits(Fun) ->
     [1 = erlang:trace_pattern({ram_nif, Nif, Arity}, true, [])
-     || {Nif, Arity} <- [{fence, 2}, {await_key, 4}, {table_size, 3}, {commit, 3}, {reserve, 4}]],
+     || {Nif, Arity} <- [{fence, 2}, {await_key, 4}, {table_size, 4}, {commit, 3}, {reserve, 4}]],
     hd(parallel([fun() ->
         {Pid, Monitor} = spawn_monitor(fun() -> receive go -> Fun() end end),
         1 = erlang:trace(Pid, true, [call, set_on_spawn]),
