@@ -36,6 +36,15 @@ bool runs_on(const lease::Kernel& kernel, const Configuration& members) {
   return !members.servers.empty() && std::ranges::all_of(members.servers, is_there);
 }
 
+// A leader that had met no clone yet may have granted leases that rest on one kernel. Their clock
+// may stand still while a clone's runs, so this leader waits as if it had moved (R12.5).
+void wait_out_one_kernel(Instant now, const ReadGate& gate, lease::LeaderLease& leader) {
+  const lease::Evidence evidence = gate.witness().devices().evidence;
+  if (evidence == lease::Evidence::kSteady || evidence == lease::Evidence::kNamed) return;
+  leader.doubt_clock(/*sound_until=*/Instant(), now);  // starts the wait on its own clock anew
+  leader.wait_for_predecessor();
+}
+
 }  // namespace
 
 Leases::Leases(NodeId self, const lease::Times& times, ReadGate& gate, bool clock_trusted,
@@ -82,13 +91,17 @@ void Leases::follow_members(Instant now, const consensus::Replica& replica) {
 }
 
 void Leases::on_other_clock(Instant now, NodeId sender) {
-  if (!kernel_.has(sender)) return;
+  if (has_seen_clone_ || !kernel_.has(sender)) return;
   has_seen_clone_ = true;
   review_guard(now);
+  if (led_ && times_.on) wait_out_one_kernel(now, gate_, leader_);
 }
 
 void Leases::review_guard(Instant now) {
-  const lease::Guard guard = gate_.witness().guard(is_one_kernel_ && !has_seen_clone_);
+  lease::Guard guard = gate_.witness().guard(is_one_kernel_);
+  // A found device must not take over here. This node could then grant a lease to a member that has
+  // met no clone, and so reads no device.
+  if (guard == lease::Guard::kOneKernel && has_seen_clone_) guard = lease::Guard::kNone;
   if (std::exchange(guard_, guard) == guard) return;
   // The new guard does not vouch for the time before it began.
   on_pause(now);
@@ -119,6 +132,7 @@ void Leases::follow(Instant now, const consensus::Replica& replica) {
     leader_.begin(election_.end(now, term_, self_, quiet_, voters), election_.entered(term_));
     // No wait would help against a running twin of the only voter.
     if (!is_described_ && voters.size() > 1) leader_.wait_for_predecessor();
+    if (has_seen_clone_ && times_.on) wait_out_one_kernel(now, gate_, leader_);
     membership_ = {};
   }
   publish(now);
