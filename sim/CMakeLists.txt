@@ -2,6 +2,7 @@ ram_layer(NAME sim
   SOURCES ambush.cc ambush_snapshots.cc describe_frame.cc faults.cc finale.cc levels.cc loss.cc
           place.cc receivers.cc report.cc run.cc runner.cc script.cc sim_transport.cc stage.cc
           swarm.cc world.cc
+          machine_faults.cc sim_machine.cc checkers/guards.cc
           disk_faults.cc sim_disk.cc checkers/durability.cc
           ../src/disk/testing/simulated_file_system.cc
           checkers/agreement.cc checkers/claims.cc checkers/collection_history.cc
@@ -45,7 +46,7 @@ ram_test(NAME sim
           plays/resumed_node_test.cc plays/resumed_owners_test.cc plays/lone_owners_test.cc
           plays/slow_disks_test.cc plays/stopping_voters_test.cc
           plays/life_cycle_test.cc plays/fixed_options_test.cc plays/idle_followers_test.cc
-          plays/frozen_clocks_test.cc
+          plays/frozen_clocks_test.cc plays/guards_test.cc
           plays/reads_test.cc plays/recovery_test.cc plays/votes_test.cc plays/cache_test.cc
           workloads/history_test.cc plays/restarted_users_test.cc
           plays/subscriber_counts_test.cc plays/small_rooms_test.cc plays/no_op_writes_test.cc

@@ -366,7 +366,7 @@ void Faults::pause() {
     return place->freeze(span);
   }
   // Not drawn, so that older seeds play what they did.
-  const bool machine_sleeps = span.count() % 2 == 0;
+  const bool machine_sleeps = span.count() % 2 == 0 && swarm_.machines.empty();
   world_.line(machine_sleeps ? "sleep " : "pause ", place->name(), " for ",
               span.count() / 1'000'000, " ms");
   machine_sleeps ? place->suspend(span) : place->pause(span);

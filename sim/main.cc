@@ -22,14 +22,14 @@ constexpr const char* kHelp =
                [--collections] [--delay-stable] [--disks] [--shards] [--twice]
                [--single-tries] [--operator] [--small-rooms] [--visits]
                [--distant] [--controller] [--wrong-secret] [--fleet]
-               [--frozen-clocks] [--raise] [--no-trace | --frames]
+               [--frozen-clocks] [--machines] [--raise] [--no-trace | --frames]
            replays one run, with its trace; --frames: with every frame, too
        ram-sim --from S --count N [--nodes N] [--seconds T] [--mistake NAME]
                [--collections] [--delay-stable] [--disks] [--shards] [--twice]
                [--single-tries] [--operator] [--jobs J] [--budget SECONDS]
                [--small-rooms] [--visits] [--distant] [--controller]
                [--wrong-secret] [--fleet] [--frozen-clocks] [--raise]
-               [--stop-at-first]
+               [--machines] [--stop-at-first]
            makes many runs, and prints the line that replays each that fails
        ram-sim --replay-file FILE [--jobs J]
            makes the runs that the lines of FILE name
@@ -61,6 +61,9 @@ constexpr const char* kHelp =
                   I/O threads of ram serve do; many runs fail if none has a visit
   --frozen-clocks a long pause also stops the machine's clocks, and a clock device
                   shows it
+  --machines      nodes share machines, which have any kind of guard or none, and
+                  are paused as a whole; nodes move between them. Many runs fail
+                  if none has paused a lease holder
   --distant       puts some nodes far away, and gives random nodes --no-read-lease
                   and --avoid-leading
   --mistake NAME  breaks a rule on purpose, on every node; names are below
@@ -162,6 +165,10 @@ std::string parse(const std::vector<std::string>& words, Arguments& arguments) {
       options.frozen_clocks = true;
       continue;
     }
+    if (flag == "--machines") {
+      options.machines = true;
+      continue;
+    }
     if (flag == "--distant") {
       options.distant = true;
       continue;
@@ -213,6 +220,10 @@ std::string parse(const std::vector<std::string>& words, Arguments& arguments) {
       return flag + " is unknown";
     }
   }
+  if (options.machines &&
+      (options.has_operator || options.fleet || options.raise || options.frozen_clocks)) {
+    return "--machines excludes --fleet, --raise, --frozen-clocks and all operators";
+  }
   if (options.raise) return check_raise_options(options);
   if (options.has_operator && (options.shards || options.collections || options.delay_stable)) {
     return "--operator, --controller and --wrong-secret exclude --shards, --collections, "
@@ -242,6 +253,16 @@ int replay(const Arguments& arguments) {
   return 1;
 }
 
+// What these runs should have met, and have not; or null.
+const char* missing_from(const RunOptions& options, const RunCounters& sum) {
+  if (options.visits && sum.visits == 0) return "no node was visited";
+  const uint64_t paused_holders = sum.paused_holders_on_one_kernel + sum.paused_holders_with_device;
+  // A few seeds may have only steady machines, or no leases.
+  if (options.machines && sum.runs >= 10 && paused_holders == 0)
+    return "no lease holder was paused";
+  return nullptr;
+}
+
 int run_jobs(const std::vector<Job>& jobs, const std::vector<std::string>& lines,
              const Arguments& arguments) {
   std::map<std::string, std::string> line_of;
@@ -252,9 +273,9 @@ int run_jobs(const std::vector<Job>& jobs, const std::vector<std::string>& lines
         std::cout << line_of[replay_line(job.options)] << "\n  " << result.failure << std::endl;
         return !arguments.stop_at_first;
       });
-  if (arguments.job.options.visits && total.runs > 0 && total.failed == 0 &&
-      total.counters.visits == 0) {
-    std::cout << lines.front() << "\n  no node was visited, in this run or any other\n";
+  const char* const missing = missing_from(arguments.job.options, total.counters);
+  if (missing != nullptr && total.runs > 0 && total.failed == 0) {
+    std::cout << lines.front() << "\n  " << missing << ", in this run or any other\n";
     total.failed = total.runs;
   }
   std::cout << describe(total.counters);

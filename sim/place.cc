@@ -5,6 +5,7 @@
 #include <utility>
 #include <variant>
 
+#include "base/check.h"
 #include "base/hex.h"
 #include "node/peer/member_description.h"
 #include "node/peer/peer_message.h"
@@ -23,6 +24,12 @@ Duration random_delay(Random& random, Duration most) {
 // Stands in for SHA-256: no simulated node tries to invert it.
 std::string plain_hash(std::string_view token) {
   return hex_of(token);
+}
+
+MachineKind own_machine_kind(const Swarm& swarm, size_t place) {
+  if (swarm.unguarded.contains(place)) return {Evidence::kNone};
+  if (swarm.clock_device == ClockDevice::kNone) return {Evidence::kSteady};
+  return {Evidence::kNamed, swarm.clock_device};
 }
 
 }  // namespace
@@ -56,9 +63,8 @@ Place::Place(World& world, SimNetwork& network, const Swarm& swarm, Setup setup,
       random_(world.stream("place", setup_.number)),
       resolver_(world.stream("resolver", setup_.number)),
       visitor_(world.stream("visitor", setup_.number)),
-      // Machines that have been up for a second, or for years.
-      clock_(world, Instant(Duration(static_cast<int64_t>(
-                        1 + random_.below(uint64_t{1} << random_.between(30, 57)))))),
+      own_machine_(world, setup_.name, own_machine_kind(swarm, setup_.number),
+                   draw_uptime(random_)),
       lines_(std::make_unique<Lines>(world, *this)),
       disk_(world, swarm.disk, setup_.number, setup_.name, [this] { finish_disk_jobs(); }),
       uses_disk_(swarm.disks.contains(setup_.number)),
@@ -91,14 +97,15 @@ void Place::live() {
   uint64_t drawn = random_.next() >> 1;
   // A wiped directory has no id to keep, so the bug derives one from the node's configuration.
   if (injected::bug("keepid") && disk_.files().empty()) drawn = number() + 1;
-  process_ = std::make_unique<Process>(NodeId(drawn == 0 ? 1 : drawn), random_.next());
+  const lease::Kernel kernel(machine_->boot_id());
+  process_ = std::make_unique<Process>(kernel.draw_id(drawn == 0 ? 1 : drawn), random_.next());
+  process_->missed_pauses_before = machine_->missed_pauses();
+  machine_->add_process(number(), [this] { run_backlog(); });
   process_->gate.set_hash_bits(swarm_.gate_hash_bits);
-  process_->gate.witness().attach(swarm_.unguarded.contains(setup_.number)
-                                      ? lease::PauseDevices{}
-                                      : clock_device_.devices(swarm_.clock_device));
+  process_->gate.witness().attach(machine_->devices());
   process_->transport = std::make_unique<SimTransport>(network_, setup_.number, process_->id);
   process_->owners =
-      std::make_shared<owners::Owners>([this] { return clock_.now(); }, [this] { end_owners(); });
+      std::make_shared<owners::Owners>([this] { return clock().now(); }, [this] { end_owners(); });
   node::CoreOptions options{.id = process_->id,
                             .name = name(),
                             .address = setup_.address,
@@ -121,6 +128,7 @@ void Place::live() {
   exit_status_ = {};
   has_disk_ = uses_disk_;
   if (has_disk_) options.disk = &disk_.open();
+  options.kernel = kernel;
   options.count_downtime = swarm_.count_downtime;
   options.shard = setup_.shard;
   options.split_from = setup_.split_from;
@@ -142,7 +150,7 @@ void Place::live() {
   world_.trace().note(process_->id.value);
   process_->core = std::make_unique<node::NodeCore>(
       std::move(options), process_->slot, process_->gate, *process_->audience, *process_->watches,
-      clock_, *process_->transport, *lines_);
+      clock(), *process_->transport, *lines_);
   deliver([](node::NodeCore& core, Instant now) { core.start(now); });
   if (has_disk_) finish_disk_jobs();  // of the incarnation before
   if (!setup_.name_of_all.empty()) resolve(world_.now());
@@ -244,7 +252,12 @@ void Place::lose_power(Unsynced unsynced) {
     crash();
   }
   disk_.lose_power(unsynced);
-  clock_.reboot(std::chrono::seconds(1));
+  if (!machine_->has_processes()) machine_->reboot();
+}
+
+void Place::move_to(SimMachine& machine) {
+  RAM_CHECK(!lives());
+  machine_ = &machine;
 }
 
 void Place::stop() {
@@ -280,7 +293,7 @@ void Place::end_incarnation() {
   loop_backlog_.clear();
   pauses_left_ = 0;
   paused_until_ = stalled_until_ = resumed_at_ = world_.now();
-  clock_.resume();
+  machine_->remove_process(number());
   asleep_since_.reset();
   turn_waits_ = false;
   ++timer_;
@@ -309,11 +322,7 @@ void Place::suspend(Duration span) {
 }
 
 void Place::freeze(Duration span) {
-  if (!lives() || paused()) return;
-  process_->was_frozen = true;
-  clock_device_.change_marker();
-  clock_.stop();
-  pause(span);
+  if (lives() && !paused()) machine_->pause(span);
 }
 
 void Place::stall(Duration span) {
@@ -334,14 +343,20 @@ void Place::end_stall() {
 void Place::wake() {
   pauses_left_ = 0;
   stalled_until_ = world_.now();
+  machine_->resume();
   end_pause();
 }
 
 void Place::end_pause() {
-  paused_until_ = resumed_at_ = world_.now();
-  clock_.resume();
-  if (asleep_since_) clock_.slept(world_.now() - *asleep_since_);
+  paused_until_ = world_.now();
+  if (asleep_since_) clock().slept(world_.now() - *asleep_since_);
   asleep_since_.reset();
+  run_backlog();
+}
+
+// What cannot run yet is queued again.
+void Place::run_backlog() {
+  resumed_at_ = world_.now();
   std::deque<std::function<void()>> waiting;
   waiting.swap(backlog_);
   for (const auto& step : waiting) execute(step);
@@ -373,7 +388,7 @@ void Place::run(std::function<void()> step) {
 
 void Place::deliver(Input input) {
   if (inside_) {  // from a callback: part of the pass that is under way
-    input(core(), clock_.now());
+    input(core(), clock().now());
     return;
   }
   execute_on_loop([this, input = std::move(input)] { take(input); });
@@ -396,7 +411,7 @@ void Place::deliver_visit(Visit kind, Input input) {
 
 bool Place::may_visit(Visit kind) const {
   if (turn_waits_) return false;
-  const Instant now = clock_.now();
+  const Instant now = clock().now();
   return kind == Visit::kWrites ? core().can_send_only(now) : core().can_ask_only(now);
 }
 
@@ -415,7 +430,7 @@ bool Place::turn_has_effects() {
   });
   const auto before = progress();
   inside_ = true;
-  core().turn(clock_.now());
+  core().turn(clock().now());
   inside_ = false;
   network_.set_observer(nullptr);
   // Backpressure reacts to a leader's own write one pass later, after turn() as after a visit.
@@ -426,7 +441,7 @@ bool Place::turn_has_effects() {
 
 void Place::visit(Visit kind, const Input& input, bool is_audited) {
   ++visits_;
-  const Instant now = clock_.now();
+  const Instant now = clock().now();
   const node::LocalNode& node = core().node();
   const auto expect = [this](bool condition, const char* otherwise) {
     if (!condition) world_.fail("a visit at " + name() + " " + otherwise);
@@ -452,7 +467,7 @@ void Place::visit(Visit kind, const Input& input, bool is_audited) {
 
 void Place::take(const Input& input) {
   inside_ = true;
-  input(core(), clock_.now());
+  input(core(), clock().now());
   inside_ = false;
   after_input();
 }
@@ -460,7 +475,7 @@ void Place::take(const Input& input) {
 void Place::after_input() {
   if (random_.one_in(64)) {
     inside_ = true;
-    core().on_time(clock_.now());
+    core().on_time(clock().now());
     inside_ = false;
   }
   if (swarm_.pass_max == Duration(0)) {
@@ -480,7 +495,7 @@ void Place::after_input() {
 
 // As Runtime::look_at_clocks().
 void Place::look_for_pause() {
-  const Instant now = clock_.now();
+  const Instant now = clock().now();
   if (now < process_->next_look) return;
   process_->next_look = now + core().node().timeouts().heartbeat;
   core().look_for_pause(now);
@@ -489,7 +504,7 @@ void Place::look_for_pause() {
 void Place::turn() {
   inside_ = true;
   look_for_pause();
-  core().turn(clock_.now());
+  core().turn(clock().now());
   inside_ = false;
   after_turn();
 }
@@ -530,9 +545,9 @@ void Place::arm() {
   if (deadline == kNever) return;
   // What is due already is another pass at once; a timer is as late as timers are.
   // With visits, that pass is sometimes late too, so that a write can come before it.
-  const bool due = deadline <= clock_.now() && !(swarm_.visits && visitor_.one_in(4));
+  const bool due = deadline <= clock().now() && !(swarm_.visits && visitor_.one_in(4));
   const WorldTime at =
-      clock_.when(deadline) +
+      clock().when(deadline) +
       (due ? std::chrono::microseconds(1) : Duration(1) + random_delay(random_, swarm_.timer_late));
   world_.at(at, [this, timer] {
     if (timer != timer_ || !lives()) return;

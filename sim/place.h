@@ -1,4 +1,5 @@
-// A machine at one address: its clock, and the process that lives there, if one does.
+// One address, and the process that lives there, if one does. It has a machine of its own, unless
+// it is moved to a shared one.
 //
 // A process is one incarnation: a NodeCore and the store that readers of that process look into. It
 // dies without a word; the next one at the same address is a stranger with the same name, unless
@@ -22,6 +23,7 @@
 #include "sim/sim_clock.h"
 #include "sim/sim_clock_device.h"
 #include "sim/sim_disk.h"
+#include "sim/sim_machine.h"
 #include "sim/sim_transport.h"
 #include "sim/swarm.h"
 #include "sim/world.h"
@@ -55,7 +57,7 @@ class Place {
   void start();
   // The page cache survives.
   void crash();
-  // Ends the process, if there is one, and restarts the clock.
+  // Ends the process, if there is one. The machine reboots, unless another process runs there.
   void lose_power(Unsynced unsynced = Unsynced::kLost);
   // As SIGTERM does.
   void stop();
@@ -72,18 +74,20 @@ class Place {
   // Require: !lives(). The name moves with the disk, and is given with --rename from now on.
   void set_name(std::string name) { disk_.rename_node(std::move(name)); }
   void set_address(std::string address) { setup_.address = std::move(address); }
+  // Requires: !lives(). The address and the disk move along.
+  void move_to(SimMachine& machine);
   // Its watchdog, if it has one, reports a crash, but the process keeps running.
   void revoke();
   // Requires: lives().
   std::string token() const;
   void pause(Duration span);
-  // So does its machine, whose elapsed time stands still.
+  // So does its machine, whose elapsed time stands still. Requires: the machine is its own.
   void suspend(Duration span);
-  // As a hypervisor does: all clocks of the machine stand still, and only its device shows that.
+  // As SimMachine::pause(), unless the process is dead or paused.
   void freeze(Duration span);
   // Its loop stands still for so long; other threads, which read, go on.
   void stall(Duration span);
-  // Ends both.
+  // Ends all of these.
   void wake();
   // A CPU quota: `times` pauses of `stopped`, with `running` between them.
   void throttle(Duration stopped, Duration running, int times);
@@ -94,7 +98,7 @@ class Place {
 
   bool lives() const { return process_ != nullptr; }
   bool is_enabled() const { return is_enabled_; }
-  bool paused() const { return world_.now() < paused_until_; }
+  bool paused() const { return world_.now() < paused_until_ || machine_->is_paused(); }
   // When the process that lives here ran again after its latest pause, or after a crash.
   WorldTime resumed_at() const { return resumed_at_; }
   // Counts the incarnations that have lived here.
@@ -110,11 +114,15 @@ class Place {
   const std::string& address() const { return setup_.address; }
   // The --join list of the process that was started last.
   const std::vector<std::string>& join() const { return join_; }
-  SimClock& clock() { return clock_; }
-  const SimClock& clock() const { return clock_; }
-  SimClockDevice& clock_device() { return clock_device_; }
-  // Requires: lives().
-  bool was_frozen() const { return process_->was_frozen; }
+  SimMachine& machine() { return *machine_; }
+  const SimMachine& machine() const { return *machine_; }
+  SimClock& clock() { return machine_->clock(); }
+  const SimClock& clock() const { return machine_->clock(); }
+  SimClockDevice& clock_device() { return machine_->clock_device(); }
+  // Whether its clock has stood still during this incarnation. Requires: lives().
+  bool was_frozen() const {
+    return clock().is_stopped() || machine_->missed_pauses() != process_->missed_pauses_before;
+  }
   SimDisk& disk() { return disk_; }
   const SimDisk& disk() const { return disk_; }
   // Whether the process that was started last has a data directory.
@@ -128,8 +136,10 @@ class Place {
   NodeId member() const;
   // False until the node has bootstrapped a cluster, or loaded a snapshot.
   bool has_machine() const { return core().node().has_machine(); }
-  NodeStatus status() const { return core().status(clock_.now()); }
-  node::DiskStatus disk_status() const { return node::disk_status_of(core().node(), clock_.now()); }
+  NodeStatus status() const { return core().status(clock().now()); }
+  node::DiskStatus disk_status() const {
+    return node::disk_status_of(core().node(), clock().now());
+  }
   const store::StoreSlot& slot() const { return process_->slot; }
   const node::ReadGate& gate() const { return process_->gate; }
   channels::Subscriptions& audience() { return *process_->audience; }
@@ -161,7 +171,7 @@ class Place {
     bool has_watchdog = false;
     bool is_stopping = false;
     bool is_exiting = false;
-    bool was_frozen = false;
+    uint64_t missed_pauses_before = 0;   // of its machine
     Instant next_look = Instant::min();  // at the clock device
     std::atomic<bool> revoked = false;
     node::ReadGate gate;
@@ -184,6 +194,7 @@ class Place {
   void execute_on_loop(const std::function<void()>& step);
   bool stalled() const { return world_.now() < stalled_until_; }
   void end_pause();
+  void run_backlog();
   void end_stall();
   void take(const Input& input);
   void after_input();
@@ -208,8 +219,8 @@ class Place {
   Random random_;
   Random resolver_;
   Random visitor_;
-  SimClock clock_;
-  SimClockDevice clock_device_{world_, clock_};
+  SimMachine own_machine_;
+  SimMachine* machine_ = &own_machine_;
   std::unique_ptr<Lines> lines_;
   SimDisk disk_;
   bool uses_disk_;

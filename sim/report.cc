@@ -33,6 +33,7 @@ std::string replay_line(const RunOptions& options, const std::string& mistake) {
   if (options.distant) line += " --distant";
   if (options.visits) line += " --visits";
   if (options.frozen_clocks) line += " --frozen-clocks";
+  if (options.machines) line += " --machines";
   if (!mistake.empty()) line += " --mistake " + mistake;
   return line;
 }
@@ -78,6 +79,14 @@ std::string describe(const RunCounters& c) {
   }
   text << "\n";
   if (c.visits != 0) text << "visits " << c.visits << "\n";
+  if (c.machine_pauses != 0) {
+    text << "pauses of machines " << c.machine_pauses << " (clocks stood still at "
+         << c.paused_holders_on_one_kernel << " lease holders on one kernel, "
+         << c.paused_holders_with_device << " with a device, and " << c.paused_unguarded
+         << " unguarded nodes), moves " << c.moves << " (" << c.moves_with_disk
+         << " with a disk), fences after a lock's removal " << c.fences_after_removal
+         << ", lease holders in the end " << c.settled_holders << "\n";
+  }
   if (c.collection_writes != 0) {
     text << "writes of collections " << c.collection_writes << " (" << c.collection_writes_unchecked
          << " unchecked), blocking calls " << c.blocking_calls << " (" << c.blocking_calls_served

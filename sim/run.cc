@@ -10,6 +10,7 @@
 #include "sim/checkers/agreement.h"
 #include "sim/checkers/claims.h"
 #include "sim/checkers/durability.h"
+#include "sim/checkers/guards.h"
 #include "sim/checkers/held_records.h"
 #include "sim/checkers/leaders.h"
 #include "sim/checkers/old_data.h"
@@ -22,6 +23,7 @@
 #include "sim/fleet/fleet_run.h"
 #include "sim/levels.h"
 #include "sim/loss.h"
+#include "sim/machine_faults.h"
 #include "sim/operator/operator_run.h"
 #include "sim/place.h"
 #include "sim/raise/raise_run.h"
@@ -53,6 +55,7 @@ Swarm swarm_for(World& world, const RunOptions& options) {
   if (options.disks) draw_disks(world, swarm);
   if (options.small_rooms) draw_rooms(world, swarm);
   if (options.distant) draw_distance(world, swarm);
+  if (options.machines) draw_machines(world, swarm);
   swarm.visits = options.visits;
   if (options.frozen_clocks) {
     swarm.pauses = true;
@@ -124,6 +127,7 @@ class Run {
     expect_willing_leader(world_, stage_.places());
     check_rooms_at_rest();
     RunResult result;
+    expect_guards_to_settle(world_, swarm_, places_, result.counters);
     finale_.check_histories(result.counters);
     if (!world_.failed() && !old_data_.wrong().empty()) world_.fail(old_data_.wrong());
     collect(result.counters);
@@ -145,6 +149,7 @@ class Run {
     workloads_.push_back(make_messages(scene_));
     workloads_.push_back(make_watching(scene_));
     workloads_.push_back(make_locks(scene_));
+    locks_ = workloads_.back().get();
     workloads_.push_back(make_attempts(scene_));
     bursts_ = make_bursts(scene_);
     reservations_ = make_reservations(scene_);
@@ -186,6 +191,11 @@ class Run {
                    dedicated_[client / 2].get(), /*is_dedicated=*/true}));
         think(*clients_.back());
       }
+      if (!swarm_.machines.empty()) {  // so that a paused machine often holds a lock
+        clients_.push_back(std::make_unique<Client>(
+            Client{place.get(), world_.stream("locking client", place->number()), locks_}));
+        think(*clients_.back());
+      }
       if (!swarm_.reservations) continue;
       clients_.push_back(std::make_unique<Client>(Client{
           place.get(), world_.stream("reserving client", place->number()), reservations_.get()}));
@@ -193,6 +203,7 @@ class Run {
     }
     faults_.start();
     disk_faults_.start();
+    machine_faults_.start();
     ambush_.start();
     loss_.start();
     levels_.start();
@@ -288,6 +299,7 @@ class Run {
     }
     old_data_.look(world_.now(), place);
     levels_.look(place);
+    machine_faults_.look(place);
     ambush_.look();
     if (world_.events() % 8 == 0) place.core().check_invariants();
     if (world_.events() % 256 != 0) return;
@@ -326,6 +338,7 @@ class Run {
     counters.resumes = durability_.resumes();
     counters.final_outages = finale_.has_lost_power() ? 1 : 0;
     disk_faults_.count(counters);
+    machine_faults_.count(counters);
     counters.heal_ms = whole_ms(finale_.heal_time());
     std::copy(std::begin(guarded_), std::end(guarded_), counters.guarded);
   }
@@ -346,6 +359,7 @@ class Run {
   Calls calls_;
   Faults faults_;
   DiskFaults disk_faults_{world_, swarm_, faults_, places_};
+  MachineFaults machine_faults_{world_, swarm_, faults_, stage_};
   Durability durability_{swarm_, places_};
   Rooms rooms_{places_};
   Levels levels_;
@@ -354,6 +368,7 @@ class Run {
   Scene scene_;
   std::vector<std::unique_ptr<Workload>> workloads_;  // registers, counters, and others
   std::vector<std::unique_ptr<Workload>> dedicated_;  // each has two clients on each node
+  Workload* locks_ = nullptr;
   std::unique_ptr<Workload> bursts_;
   std::unique_ptr<Workload> reservations_;
   std::vector<std::unique_ptr<Client>> clients_;
@@ -388,6 +403,7 @@ void count_basics(const World& world, Stage& stage, const History& history, cons
   counters.writes_done = calls.writes_done;
   counters.writes_unknown = calls.writes_unknown;
   counters.writes_refused = calls.writes_refused;
+  counters.fences_after_removal = calls.fences_after_removal;
   counters.groups = calls.groups;
   counters.groups_split = calls.groups_split;
   counters.conditions_failed = calls.conditions_failed;

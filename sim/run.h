@@ -35,6 +35,7 @@ struct RunOptions {
   bool frozen_clocks = false;   // long pauses stop a machine's clocks, and a device shows that
   bool wrong_secret = false;    // the operator's only mistake is a wrong cluster secret
   bool fleet = false;           // a service embeds ram; `nodes` is the number of its pods
+  bool machines = false;        // nodes share machines of all kinds, which are paused as a whole
   bool raise = false;           // the nodes start from directories of level 3 or 4
 };
 
@@ -63,6 +64,10 @@ struct RunCounters {
   uint64_t mistakes = 0, advice_steps = 0, survival_tests = 0;
   uint64_t fleets = 0, large_fleets = 0, full_fleets = 0, deploys = 0, scalings = 0, jobs = 0;
   uint64_t raises = 0, raise_faults = 0, stops_for_old_members = 0;
+  uint64_t machine_pauses = 0, moves = 0, moves_with_disk = 0, settled_holders = 0;
+  // Nodes whose clocks stood still in such a pause.
+  uint64_t paused_holders_on_one_kernel = 0, paused_holders_with_device = 0, paused_unguarded = 0;
+  uint64_t fences_after_removal = 0;  // by an owner whose clock said that it held the lock
   uint64_t heal_ms = 0, quiet_ms = 0;
   uint64_t guarded[20] = {};
 

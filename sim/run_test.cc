@@ -78,6 +78,21 @@ TEST(Run, AnOperatorMakesMistakesAndFollowsTheAdvice) {
   EXPECT_GT(sum.survival_tests, 0u);
 }
 
+TEST(Run, MachinesArePausedUnderEachKindOfGuard) {
+  RunCounters sum;
+  for (uint64_t seed = 1; seed <= 12; ++seed) {
+    const RunOptions options{.seed = seed, .length = 10s, .disks = seed % 2 == 0, .machines = true};
+    const RunResult result = run(options);
+    EXPECT_EQ(result.failure, "") << replay_line(options);
+    sum.add(result.counters);
+  }
+  EXPECT_GT(sum.paused_holders_on_one_kernel, 0u);
+  EXPECT_GT(sum.paused_holders_with_device, 0u);
+  EXPECT_GT(sum.paused_unguarded, 0u);
+  EXPECT_GT(sum.moves_with_disk, 0u);
+  EXPECT_GT(sum.settled_holders, 0u);
+}
+
 TEST(Run, StoredDataRisesToLevelFive) {
   RunCounters sum;
   for (uint64_t seed = 1; seed <= 12; ++seed) {

@@ -48,6 +48,8 @@ class Script {
   // The same with the first `count` places; nobody lives at the others.
   bool found(size_t count);
   Place& at(size_t number) { return *stage_.places()[number]; }
+  // One of Swarm::machines.
+  SimMachine& machine(size_t number) { return *stage_.machines()[number]; }
   Place& leader();
   // The nth of the others.
   Place& other(size_t number, std::vector<const Place*> than);

@@ -16,15 +16,14 @@ class SimClockDevice final : private lease::HostClock {
  public:
   SimClockDevice(const World& world, const SimClock& guest) : world_(world), guest_(guest) {}
 
-  lease::PauseDevices devices(ClockDevice kind) const {
-    using lease::Evidence;
-    if (kind == ClockDevice::kMarker) {
-      return {.marker = &marker_, .evidence = Evidence::kNamed, .description = "marker"};
+  lease::PauseDevices devices(const MachineKind& kind) const {
+    if (kind.device == ClockDevice::kMarker) {
+      return {.marker = &marker_, .evidence = kind.evidence, .description = "marker"};
     }
-    if (kind == ClockDevice::kHostClock) {
-      return {.host_clock = this, .evidence = Evidence::kNamed, .description = "host clock"};
+    if (kind.device == ClockDevice::kHostClock) {
+      return {.host_clock = this, .evidence = kind.evidence, .description = "host clock"};
     }
-    return {.evidence = Evidence::kSteady, .description = "none"};
+    return {.evidence = kind.evidence, .description = "none"};
   }
   void change_marker() { ++marker_; }
 

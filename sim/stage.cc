@@ -1,6 +1,9 @@
 #include "sim/stage.h"
 
+#include <chrono>
 #include <utility>
+
+#include "base/hex.h"
 
 namespace ram::sim {
 
@@ -20,11 +23,30 @@ void set_shard_flags(const Swarm& swarm, const std::vector<std::string>& all, Pl
   }
 }
 
+Machines make_machines(World& world, const Swarm& swarm) {
+  Random random = world.stream("boots");
+  Machines machines;
+  for (const MachineKind& kind : swarm.machines) {
+    Duration uptime = draw_uptime(random);
+    std::string boot_id = hex_of(random.next());
+    if (kind.is_clone) {
+      // The clocks of clones are assumed to differ by more than a round trip. Neither drift nor
+      // pauses may use that up.
+      uptime += machines[0]->clock().now().time_since_epoch() + std::chrono::hours(1);
+      boot_id = machines[0]->boot_id();
+    }
+    machines.push_back(std::make_unique<SimMachine>(
+        world, "machine" + std::to_string(machines.size() + 1), kind, uptime, boot_id));
+  }
+  return machines;
+}
+
 }  // namespace
 
 Stage::Stage(World& world, const Swarm& swarm, const Place::Listener& turned,
              const Place::Listener& dying)
-    : network_(
+    : machines_(make_machines(world, swarm)),
+      network_(
           world, swarm.ordered, addresses(swarm),
           [this](size_t place, const node::Peer& from, const SharedBytes& frame) {
             places_[place]->deliver([from, frame](node::NodeCore& core, Instant now) {
@@ -70,6 +92,7 @@ Stage::Stage(World& world, const Swarm& swarm, const Place::Listener& turned,
     set_shard_flags(swarm, all, setup);
     places_.push_back(
         std::make_unique<Place>(world, network_, swarm, std::move(setup), turned, dying));
+    if (!machines_.empty()) places_.back()->move_to(*machines_[swarm.first_machines[i]]);
   }
 }
 

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "sim/place.h"
+#include "sim/sim_machine.h"
 #include "sim/sim_transport.h"
 #include "sim/swarm.h"
 #include "sim/world.h"
@@ -13,6 +14,7 @@
 namespace ram::sim {
 
 using Places = std::vector<std::unique_ptr<Place>>;
+using Machines = std::vector<std::unique_ptr<SimMachine>>;
 
 class Stage {
  public:
@@ -22,12 +24,15 @@ class Stage {
 
   SimNetwork& network() { return network_; }
   Places& places() { return places_; }
+  // Those of Swarm::machines.
+  Machines& machines() { return machines_; }
 
  private:
   static std::vector<std::string> addresses(const Swarm& swarm);
   // Behind the name of all.
   std::vector<std::string> open_doors(const Swarm& swarm);
 
+  Machines machines_;
   Places places_;
   SimNetwork network_;
 };

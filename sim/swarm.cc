@@ -52,6 +52,43 @@ std::optional<lease::Times> draw_lease_times(Random random, const machine::Param
   return times;
 }
 
+MachineKind draw_machine_kind(Random& random) {
+  const ClockDevice device = random.one_in(2) ? ClockDevice::kMarker : ClockDevice::kHostClock;
+  switch (random.below(10)) {
+    case 0:
+    case 1:
+      return {Evidence::kSteady};
+    case 2:
+      return {Evidence::kNamed, device};
+    case 3:
+    case 4:
+      return {Evidence::kFound, device};
+    case 5:
+      return {Evidence::kFound};  // EC2
+    default:
+      return {Evidence::kNone};
+  }
+}
+
+std::string describe_machines(const Swarm& swarm) {
+  std::string text;
+  for (size_t machine = 0; machine < swarm.machines.size(); ++machine) {
+    const MachineKind& kind = swarm.machines[machine];
+    text += "\n  machine" + std::to_string(machine + 1) + (kind.is_clone ? ", a clone" : "");
+    text += kind.evidence == Evidence::kNone     ? ", without a guard"
+            : kind.evidence == Evidence::kSteady ? ", steady"
+            : kind.evidence == Evidence::kNamed  ? ", named"
+                                                 : ", found";
+    if (kind.device == ClockDevice::kMarker) text += " marker";
+    if (kind.device == ClockDevice::kHostClock) text += " host clock";
+    text += ":";
+    for (size_t place = 0; place < swarm.places(); ++place) {
+      if (swarm.first_machines[place] == machine) text += " place " + std::to_string(place);
+    }
+  }
+  return text;
+}
+
 }  // namespace
 
 Swarm draw_swarm(const World& world, size_t nodes, Duration length) {
@@ -305,6 +342,32 @@ void draw_distance(const World& world, Swarm& swarm) {
   }
 }
 
+void draw_machines(const World& world, Swarm& swarm) {
+  Random random = world.stream("machines");
+  for (uint64_t count = random.between(2, 4); count > 0; --count) {
+    swarm.machines.push_back(draw_machine_kind(random));
+  }
+  const bool begins_on_one = random.one_in(2);
+  // The guard of one kernel comes after the other kinds of evidence.
+  if (begins_on_one && swarm.machines[0].evidence != Evidence::kFound) {
+    swarm.machines[0] = {Evidence::kNone};
+  }
+  if (random.one_in(6)) {
+    swarm.machines[1] = swarm.machines[0];
+    swarm.machines[1].is_clone = true;
+    if (random.one_in(2)) swarm.machines.resize(2);
+  }
+  for (size_t i = 0; i < swarm.places(); ++i) {
+    const bool is_on_first = begins_on_one && (i < swarm.founders || random.one_in(3));
+    swarm.first_machines.push_back(is_on_first ? 0 : random.below(swarm.machines.size()));
+  }
+  swarm.moves = !random.one_in(4);
+  // As with other crashes, the rule for losing a member does not foresee evictions for silence.
+  if (swarm.moves) swarm.evict_after = Swarm().evict_after;
+  // Swapped disks could move a majority.
+  swarm.disk.moves = false;
+}
+
 std::string describe(const Swarm& swarm) {
   const auto ms = [](Duration duration) {
     return std::to_string(static_cast<double>(duration.count() / 1'000) / 1'000) + " ms";
@@ -342,6 +405,7 @@ std::string describe(const Swarm& swarm) {
   if (swarm.calm.replay > 0 && !swarm.ordered) {
     text << ", replays " << swarm.calm.replay << " of kind " << swarm.calm.replay_kind;
   }
+  text << describe_machines(swarm);
   if (!swarm.disks.empty()) {
     text << "\n  disks at";
     for (const size_t place : swarm.disks) text << " node" << place + 1;

@@ -13,6 +13,7 @@
 #include "base/clock.h"
 #include "base/hash_slot.h"
 #include "disk/values.h"
+#include "lease/pause_witness.h"
 #include "machine/parameters.h"
 #include "node/node_core.h"
 #include "sim/sim_transport.h"
@@ -48,6 +49,18 @@ struct ShardLayout {
 // What shows a node that its machine was frozen (lease/pause_witness.h).
 enum class ClockDevice : uint8_t { kNone, kMarker, kHostClock };
 
+using lease::Evidence;
+
+// What a machine tells its nodes about its clock.
+struct MachineKind {
+  Evidence evidence = Evidence::kSteady;
+  ClockDevice device = ClockDevice::kNone;
+  bool is_clone = false;  // it starts with the boot id of the first machine
+
+  // Evidence without a device says so. The clock of any other machine stands still in a pause.
+  bool counts_pauses() const { return evidence != Evidence::kNone && device == ClockDevice::kNone; }
+};
+
 struct Swarm {
   std::vector<ShardLayout> shards;  // empty: one unsharded cluster
   // Places: the first `founders` found the cluster, the others join it later.
@@ -60,6 +73,9 @@ struct Swarm {
   std::set<size_t> avoid_leading;        // places
   std::set<size_t> far;                  // places, which are near each other
   Duration distance{};                   // one way, between a far place and any other
+  // Empty: each place has a machine of its own, whose boot id is unknown.
+  std::vector<MachineKind> machines;
+  std::vector<size_t> first_machines;  // by place
   // The join list is one name for all founders (place.h), and their number is told.
   bool named = false;
   size_t doors_twice = 0;  // founders with a second address behind the name
@@ -78,6 +94,7 @@ struct Swarm {
   bool pauses = false;
   // Of all machines. With one, the long pauses also stop a machine's clocks.
   ClockDevice clock_device = ClockDevice::kNone;
+  bool moves = false;  // of nodes, between `machines`
   bool drift = false;
   bool wall_jumps = false;
   bool ambushes = false;
@@ -147,6 +164,9 @@ void draw_rooms(const World& world, Swarm& swarm);
 
 // Puts some places far away. Any place may get --no-read-lease and --avoid-leading.
 void draw_distance(const World& world, Swarm& swarm);
+
+// Spreads the places over up to four machines of random kinds. Call it after draw_disks().
+void draw_machines(const World& world, Swarm& swarm);
 
 std::string describe(const Swarm& swarm);
 

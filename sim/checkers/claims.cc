@@ -60,8 +60,13 @@ const Claims::Visible* Claims::claimed_by(WorldTime now, const Place& place) con
   const std::vector<Visible>& visible = found->second;
   const Instant clock = place.clock().now();
   const bool leased = place.gate().take_lease() > clock;
-  // A frozen machine answers nothing. Afterwards, its times no longer tell when something was.
-  if (place.clock().is_stopped() || (place.was_frozen() && !leased)) return nullptr;
+  // After a pause that its clock has missed, its times no longer tell when something was.
+  if (place.was_frozen() && !leased) return nullptr;
+  // A pause could end now, so a lease must hold throughout. Only a host clock needs some time to
+  // show the pause.
+  if (place.clock().is_stopped() && place.machine().kind().device == ClockDevice::kHostClock) {
+    return nullptr;
+  }
   const Instant until = leased ? clock : core.node().has_all_until(clock);
   if (until == lease::kNoLease) return nullptr;
   const WorldTime when = leased ? now : place.clock().shown_at(until) - kRounding;

@@ -140,7 +140,10 @@ bool devices_flap_beside_a_dead_member(Script& s) {
   Place& leader = s.leader();
   s.other(0, {&leader}).crash();
   const auto write = s.write(leader, "key", "value");
+  WorldTime next_flap = s.now();
   const auto flap_until_written = [&] {
+    if (s.now() < next_flap) return write->has_value();
+    next_flap += 200ms;  // so seldom that the devices still count as reliable
     for (size_t place = 0; place < 3; ++place) s.at(place).clock_device().change_marker();
     return write->has_value();
   };

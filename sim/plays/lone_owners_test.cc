@@ -105,6 +105,36 @@ TEST(LoneOwners, AreToldFirstOnceTheClusterHasGrown) {
   EXPECT_EQ(s.failure(), "");
 }
 
+TEST(LoneOwners, KnowAfterAReadBarrierThatTheirClockHasMissedTheRemoval) {
+  Swarm swarm = growing();
+  swarm.unguarded = {2};
+  Script s(1, swarm);
+  ASSERT_TRUE(s.found(1));
+  Place& guest = s.at(2);
+  s.at(1).start();
+  guest.start();
+  s.pass(3s);
+  const Owner owner = take_lock(s, guest);
+  s.pass(100ms);
+  guest.freeze(10min);
+  s.isolate(guest);
+  ASSERT_TRUE(s.pass_until([&] { return !has_lock(s.at(0)); }));
+  guest.wake();
+  ASSERT_TRUE(owner.holds()) << "its clock has counted the pause";
+  ASSERT_FALSE(s.local_read(guest, "key").holds(guest.clock().now())) << kTwoHolders;
+  bool has_ended = false;
+  guest.deliver([&](node::NodeCore& core, Instant now) {
+    core.fence(now, now + 5s, node::Trust::kLeader, [&](const Status& status) {
+      has_ended = true;
+      EXPECT_TRUE(status.ok()) << status.message();
+      EXPECT_FALSE(owner.holds()) << kTwoHolders;
+    });
+  });
+  s.rejoin(guest);
+  EXPECT_TRUE(s.pass_until([&] { return has_ended; }));
+  EXPECT_EQ(s.failure(), "");
+}
+
 TEST(LoneOwners, AreToldFirstAfterAPauseAtAnyStepOfTheFirstJoin) {
   int takeovers_during_join = 0;
   bool has_joined = false;

@@ -5,8 +5,10 @@
 
 #include "sim/checkers/claims.h"
 #include "sim/checkers/false_alarms.h"
+#include "sim/checkers/guards.h"
 #include "sim/checkers/leaders.h"
 #include "sim/disk_faults.h"
+#include "sim/machine_faults.h"
 #include "sim/shards/shard_disasters.h"
 #include "sim/shards/shard_rescue.h"
 
@@ -75,6 +77,7 @@ Swarm draw_sharded_swarm(const World& world, const RunOptions& options) {
   for (size_t place = 0; options.disks && place < swarm.places(); ++place)
     swarm.disks.insert(place);
   swarm.disk.moves = false;
+  if (options.machines) draw_machines(world, swarm);
   swarm.visits = options.visits;
   swarm.disk.fault_every *= 3;
   return swarm;
@@ -135,6 +138,7 @@ class ShardRun {
     expect_no_false_alarm(world_, stage_.places());
     expect_willing_leader(world_, stage_.places());
     RunResult result;
+    expect_guards_to_settle(world_, swarm_, stage_.places(), result.counters);
     clients_.check_histories(result.counters);
     count(result.counters);
     result.failure = world_.failure();
@@ -156,6 +160,7 @@ class ShardRun {
     clients_.start();
     faults_.start();
     disk_faults_.start();
+    machine_faults_.start();
   }
 
   void calm() {
@@ -169,6 +174,7 @@ class ShardRun {
     if (!place.core().membership().needs_successor())
       claims_.look(world_.now(), world_.tick(), place);
     clients_.look(place);
+    machine_faults_.look(place);
     if (world_.events() % 16 == 0) place.core().check_invariants();
     if (place.has_disk() && place.core().replica() == nullptr && !place.disk().was_harmed() &&
         place.disk_status().start == node::DiskStatus::Start::kDamaged) {
@@ -263,6 +269,7 @@ class ShardRun {
     disasters_.count(counters);
     rescue_.count(counters);
     disk_faults_.count(counters);
+    machine_faults_.count(counters);
   }
 
   World world_;
@@ -275,6 +282,7 @@ class ShardRun {
   Calls calls_{world_, swarm_, history_};
   Faults faults_{world_, swarm_, stage_.network(), history_, stage_.places()};
   DiskFaults disk_faults_{world_, swarm_, faults_, stage_.places()};
+  MachineFaults machine_faults_{world_, swarm_, faults_, stage_};
   SplitStrikes strikes_{world_, swarm_, stage_, faults_, deployment_};
   Scene scene_{world_, swarm_, calls_, history_, {}};
   ClusterClients clients_;

@@ -37,6 +37,7 @@ struct History {
     uint64_t writes = 0, writes_done = 0, writes_unknown = 0, writes_refused = 0;
     uint64_t conditions_failed = 0;
     uint64_t groups = 0, groups_split = 0;  // of writes; split: only a part was answered at once
+    uint64_t fences_after_removal = 0;      // of a lock, whose owner did not know of that
     uint64_t writes_lost = 0;               // perhaps, of those done
   };
   Counters counters;

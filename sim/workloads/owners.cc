@@ -6,6 +6,9 @@
 // while it holds the lock.
 //
 // Other clients delete one of the locks now and then. Its owner knows that after a read barrier.
+//
+// On a machine whose clock has stood still, only this holds: after a read barrier, no owner
+// believes in a lock that any node had removed when the barrier began.
 #include <algorithm>
 #include <memory>
 #include <optional>
@@ -13,6 +16,7 @@
 #include <utility>
 #include <vector>
 
+#include "node/reads/read_path.h"
 #include "owners/owners.h"
 #include "sim/workloads/workload.h"
 #include "store/reading.h"
@@ -33,6 +37,7 @@ class Locks final : public Workload {
     const std::string key = "l" + std::to_string(random.below(kLocks));
     const std::shared_ptr<Lock> held = find(place, key);
     check_none_removed(place);
+    look_after_paused();
     if (key == kDeletedLock && random.one_in(4)) {
       erase(place, key);
     } else if (held == nullptr) {
@@ -70,9 +75,10 @@ class Locks final : public Workload {
     std::string key;
     std::string token;
     Owner owner;
-    Revision revision = {};  // of the write that took the key; none: not yet
+    Revision revision = {};      // of the write that took the key; none: not yet
+    bool awaits_resume = false;  // its owner checks it as soon as its machine runs again
     bool is_owned() const { return revision && owner.holds(); }
-    // A lock asks no clock device, so it promises nothing on a machine whose clock has stood still.
+    // Without a read barrier, a lock promises nothing on a machine whose clock has stood still.
     bool holds() const { return is_owned() && !(place->lives() && place->was_frozen()); }
   };
 
@@ -99,18 +105,20 @@ class Locks final : public Workload {
            slot_of(key) >= table->self->split->first;
   }
 
+  // Whether `place` has applied the write that took `lock`, and serves its key.
+  static bool knows_of(const Place& place, const Lock& lock) {
+    if (!place.lives() || !place.slot().has_data() || !lock.place->lives()) return false;
+    if (store::Reading(place.slot()).revision() < lock.revision) return false;
+    if (lock.place->core().cluster() != place.core().cluster()) return false;
+    // Otherwise the child has the key, and the sweep of the parent frees nothing.
+    return lock.place == &place || place.slot().current().served_slots().range.has_key(lock.key);
+  }
+
   // Mutual exclusion alone rarely shows an early removal, as the owner's node tells the owner when
   // it applies that removal, a moment after the other nodes.
   void check_none_removed(const Place& place) {
-    if (!place.lives() || !place.slot().has_data()) return;
-    const Revision shown = store::Reading(place.slot()).revision();
     for (const auto& lock : locks_) {
-      if (lock->key == kDeletedLock || !lock->holds() || shown < lock->revision) continue;
-      if (!lock->place->lives() || lock->place->core().cluster() != place.core().cluster())
-        continue;
-      // The child has the key then, and the sweep of the parent frees nothing.
-      if (lock->place != &place && !place.slot().current().served_slots().range.has_key(lock->key))
-        continue;
+      if (lock->key == kDeletedLock || !lock->holds() || !knows_of(place, *lock)) continue;
       if (lock->place == &place && is_leaving(place, lock->key)) {
         fail(lock->key + " may be freed by a child shard, while its owner at " + place.name() +
              " holds");
@@ -188,18 +196,49 @@ class Locks final : public Workload {
     }
   }
 
+  // As Node::fence(), and then Owner::holds(). Under a lease with nothing pending, that barrier
+  // succeeds at once. The one that asks the leader is checked in any case.
   void look_after(const std::shared_ptr<Lock>& lock) {
+    lock->place->run([this, place = lock->place, seen = std::weak_ptr(lock)] {
+      node::LocalRead read(place->gate());
+      read.touches_all();
+      if (!read.holds(place->clock().now()) || !read.ready()) return;
+      check_fenced(seen.lock(), is_removed_unnoticed(seen.lock()));
+    });
     lock->place->deliver([this, seen = std::weak_ptr(lock)](node::NodeCore& core, Instant now) {
+      const bool was_removed = is_removed_unnoticed(seen.lock());
+      scene_.history.counters.fences_after_removal += was_removed ? 1 : 0;
       core.fence(now, now + scene_.swarm.request_timeout, node::Trust::kLeader,
-                 [this, seen](const Status& status) {
-                   const std::shared_ptr<Lock> there = seen.lock();
-                   if (!status.ok() || there == nullptr || !there->holds()) return;
-                   const std::string value = value_at(*there->place, there->key);
-                   if (value == there->token) return;
-                   fail(there->key + " is gone, and its owner at " + there->place->name() +
-                        " does not know" + (value.empty() ? "" : "; " + value + " has it"));
+                 [this, seen, was_removed](const Status& status) {
+                   if (status.ok()) check_fenced(seen.lock(), was_removed);
                  });
     });
+  }
+
+  // The clients of a paused machine are stuck in other calls.
+  void look_after_paused() {
+    if (scene_.swarm.machines.empty()) return;
+    for (const auto& lock : locks_) {
+      const bool is_paused = lock->place->machine().is_paused();
+      if (!std::exchange(lock->awaits_resume, is_paused) && is_paused) look_after(lock);
+    }
+  }
+
+  bool is_removed_unnoticed(const std::shared_ptr<Lock>& lock) const {
+    if (lock == nullptr || !lock->is_owned()) return false;
+    return std::ranges::any_of(scene_.places, [&](const Place* place) {
+      return knows_of(*place, *lock) && value_at(*place, lock->key) != lock->token;
+    });
+  }
+
+  // `was_removed`: at any node, when the barrier began.
+  void check_fenced(const std::shared_ptr<Lock>& lock, bool was_removed) {
+    if (lock == nullptr || !lock->is_owned()) return;
+    const std::string value = value_at(*lock->place, lock->key);
+    if (value == lock->token && !was_removed) return;
+    const bool is_taken = !value.empty() && value != lock->token;
+    fail(lock->key + " is gone, and its owner at " + lock->place->name() + " does not know" +
+         (is_taken ? "; " + value + " has it" : ""));
   }
 
   std::vector<std::shared_ptr<Lock>> locks_;  // a lock that is removed from here is released
