@@ -179,7 +179,8 @@ class MixedClusters(guests.Case):
         *_, guarded = cluster = self.cluster_on([self.guest(), self.guest(), self.guest(**METAL)])
         wait_for_leases([guarded])
 
-        def stays():
+        def stays(*_):
+            wait_for_leases([guarded])
             term = guarded.status()["term"]
             guests.let_run(guarded, 5000)  # a voter without a lease is reported after 4 s
             self.assertEqual((guarded.status()["role"], guarded.status()["term"]), ("leader", term))
