@@ -585,7 +585,11 @@ void Stream::Inside::seal() {
     buffers[k] = {.iov_base = const_cast<char*>(views[k].data()), .iov_len = views[k].size()};
     wanted += views[k].size();
   }
-  return result_of_send(::writev(socket, buffers.data(), static_cast<int>(count)));
+  // A visitor may be a program's own thread, which need not block SIGPIPE.
+  msghdr message{};
+  message.msg_iov = buffers.data();
+  message.msg_iovlen = static_cast<decltype(message.msg_iovlen)>(count);
+  return result_of_send(::sendmsg(socket, &message, MSG_NOSIGNAL));
 }
 
 [[gnu::always_inline]] inline void Stream::Inside::flush() {

@@ -71,6 +71,7 @@ void NodeCore::turn_fences(Instant now) {
 // does not hear its leader must not go on asking.
 void NodeCore::add_idle_barrier(Instant now) {
   if (!node_.follows_log(now) || membership_.departure().begun() || !refusal(now).ok()) return;
+  if (!node_.clock_trusted() || node_.silence(now) >= node_.timeouts().missed_heartbeats) return;
   const Instant deadline = now + node_.timeouts().silence;
   next_call_deadline_ = std::min(next_call_deadline_, deadline);
   node_.freshness().postpone_barrier(now);

@@ -222,6 +222,8 @@ void NodeCore::look_at_clocks(const ClockReading& reading) {
   if (found.distrust() && node_.options().owners) node_.options().owners->distrust_clock();
   if (found.doubt()) ephemeral_.on_uncounted_time(reading.after, found.uncounted);
   if (found.doubt()) peer_clocks_.forget();
+  // An unseen pause may lie between the last read barrier and the corrected wall clock.
+  if (found.doubt() && !node_.leases().is_guarded()) node_.freshness() = {};
   node_.wake();
   const Duration lease = std::min(node_.leases().times().lease, node_.pace().lease);
   clock_report_.say(reading.after, found, lease, node_.log());
