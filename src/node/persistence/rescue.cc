@@ -18,6 +18,7 @@
 #include "node/report/flush_log.h"
 #include "node/report/text.h"
 #include "value/tables/function_tables.h"
+#include "value/transaction_codec.h"
 
 namespace ram::node {
 namespace {
@@ -55,7 +56,9 @@ class CautiousReplay {
     if (header.first > last.next()) return;
     Sequence sequence = header.first;
     for (std::string_view transaction; record.next(transaction); ++sequence) {
-      if (sequence > last) apply_transaction(header, transaction);
+      if (sequence <= last) continue;
+      const std::optional<std::string> plain = without_check_of_user(transaction);
+      apply_transaction(header, plain ? *plain : transaction);
     }
     last = std::max(last, header.last());
   }
@@ -95,6 +98,29 @@ class CautiousReplay {
     const store::Store& store = machine_.tables().store();
     const store::Table* const stored = are_stored_keys_current_ ? store.find_table(table) : nullptr;
     return stored != nullptr && store.find(*stored, store.key(key)) != nullptr;
+  }
+
+  // At a node without a lease, a plain write begins with the condition that its user is unchanged.
+  // That fails only for a write in flight during such a change, so it is dropped unless the log
+  // shows one. Otherwise a loss would cost every later write of such a node.
+  std::optional<std::string> without_check_of_user(std::string_view bytes) const {
+    value::TransactionReader transaction(bytes);
+    value::Condition condition;
+    if (!transaction.next(condition) || condition.table != kUsersTable ||
+        is_current_.contains(Name(condition.table, condition.key))) {
+      return std::nullopt;
+    }
+    std::string conditions;
+    std::string operations;
+    size_t condition_count = 0;
+    size_t operation_count = 0;
+    for (; transaction.next(condition); ++condition_count) value::encode(conditions, condition);
+    for (value::Operation operation; transaction.next(operation); ++operation_count) {
+      if (operation.table == kUsersTable) return std::nullopt;
+      value::encode(operations, operation);
+    }
+    return value::encode_transaction(condition_count, conditions, operation_count, operations,
+                                     value::level_of(bytes));
   }
 
   // Revisions no longer match those of the cluster, so a comparison with one is never certain.

@@ -3,7 +3,8 @@
 //
 // After damage, a key may be missing or out of date, but it never gets a value that it did not
 // have. So a transaction that follows a loss is applied only if its result cannot depend on what is
-// lost: it overwrites its keys, or all keys that it names are known to be current.
+// lost: it overwrites its keys, or all keys that it names are known to be current. The one
+// exception is a write that was refused because its user changed within the lost entries.
 //
 // Blocks. One thread.
 #pragma once

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/users_table.h"
 #include "disk/testing/simulated_file_system.h"
 #include "disk/testing/test_directory.h"
 #include "machine/testing/testing.h"
@@ -61,7 +62,12 @@ class RescueSample {
     for (int round = 0; round < kRounds; ++round) {
       const std::string number = std::to_string(round);
       directory_.set_applied(machine_.applied());
-      log(Transaction().put("new" + number, filler(round % 4 == 0 ? 1500 : 10)));
+      Transaction put;  // the last one comes from a node without a lease
+      if (round == kRounds - 1) {
+        put.condition(
+            {.kind = value::ConditionKind::kAbsent, .table = kUsersTable, .key = "default"});
+      }
+      log(put.put("new" + number, filler(round % 4 == 0 ? 1500 : 10)));
       log(Transaction().append("text", "," + number));
       log(Transaction().in("u").add("counter", int64_t{1} << round));
       log(Transaction().in("ordered").erase("k" + number).put("k29", number));

@@ -363,7 +363,9 @@ void Tracking::send_before_write(Subscriber& subscriber, uint64_t written) {
   };
   for (TrackingState::Late& late : tracked->late) {
     const bool is_newer = written != 0 && late.what->revision >= written;
-    if (late.was_sent || is_newer || tracked->has_written(late.what->revision)) continue;
+    // One that was sent early may have been followed by an older reply, so it is sent once more.
+    const bool can_wait = late.was_sent && !is_older(late);
+    if (can_wait || is_newer || tracked->has_written(late.what->revision)) continue;
     send(subscriber, *late.what);
     late.was_sent = true;
   }

@@ -30,7 +30,7 @@ namespace {
 constexpr size_t kUnconfirmedBytesMax = size_t{1} << 20;
 
 constexpr std::string_view kUserHasChanged =
-    "TRYAGAIN this user was changed while the command was on its way; it was not applied. Send it "
+    "TRYAGAIN this user was changed while the command was in flight; it was not applied. Send it "
     "again";
 
 bool has_failed_condition(const Result<BatchResult>& result) {
@@ -54,6 +54,8 @@ bool Pipeline::dispatch_unconfirmed() {
       parser_.size() > kUnconfirmedBytesMax) {
     return false;
   }
+  // A request that will be refused must take no memory grant, and count as no use.
+  if (!connection_.login().seems_to_allow(*command, words)) return false;
   must_commit_ = true;
   const bool is_sent = dispatch();
   must_commit_ = false;

@@ -26,7 +26,8 @@ bool TrackingBarrier::admits(uint64_t end, uint64_t received) {
   stage_ = Stage::kIdle;
   admitted_ = received_;
   if (fence_ != 0 && status_.ok()) connection_.login().on_barrier(received_);
-  return true;
+  // An earlier request may have begun this barrier before the caller's had arrived.
+  return end <= admitted_ || admits(end, received);
 }
 
 void TrackingBarrier::begin(uint64_t received) {
