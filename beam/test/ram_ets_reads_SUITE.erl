@@ -128,7 +128,6 @@ no_lookup_misses_while_its_table_is_replaced(_) ->
     while_replaced(Key, [undefined, ordered_set], [or_badarg(Member), Get, Ttl]),
     while_replaced(Key, [set, bag], [Member, or_badarg(Get), Ttl]).
 
-%% Each read waits for a barrier, so the table can be replaced twice during one lookup.
 no_lookup_misses_without_a_lease(Config) ->
     no_lookup_misses_while_its_table_is_replaced(Config).
 

@@ -37,8 +37,12 @@ std::string misbehaviour(const lease::ClockFinding& found) {
 
 std::string why_unguarded(const lease::PauseWitness& witness) {
   const lease::PauseDevices& devices = witness.devices();
-  if (!witness.is_unreliable() || devices.evidence == lease::Evidence::kNone) {
+  if (devices.evidence == lease::Evidence::kNone) {
     return "this node would not notice a pause of its machine. " + devices.cure;
+  }
+  if (!witness.is_unreliable()) {
+    return "the members have the same boot id but different clocks, as clones of a memory "
+           "snapshot do. For local reads, reboot their machines one after the other";
   }
   return "the clock device " + devices.description +
          " is unreliable: " + std::to_string(lease::PauseWitness::kPausesInARowMax) +
