@@ -62,6 +62,9 @@ seed_modes=(
   '20 --from 210001 --seconds 10 --distant --disks'
   '10 --from 220001 --distant --shards'
   '40 --from 1 --seconds 10 --frozen-clocks'
+  '30 --from 1 --seconds 15 --machines'
+  '15 --from 1001 --seconds 15 --machines --disks'
+  '6 --from 2001 --machines --shards'
   '10 --from 1 --seconds 8 --nodes 8 --fleet' # larger fleets take too long for these steps
   '5 --from 1001 --seconds 8 --nodes 8 --fleet --disks'
   '60 --from 1 --seconds 8 --raise'

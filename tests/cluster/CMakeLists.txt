@@ -132,7 +132,7 @@ set_tests_properties(cluster_slow_non_voter PROPERTIES RUN_SERIAL ON)  # it meas
 ram_cluster_test(light_info)
 ram_cluster_test(stalled_clients LABELS more)
 ram_cluster_test(crowds CASES Generated Drawn Reported LABELS more)
-ram_cluster_test(large_work LABELS more)
+ram_cluster_test(large_work LABELS long)
 ram_cluster_test(crowds_long FILE crowds CASES Generated LABELS long TIMEOUT 3300
                  ENVIRONMENT RAM_CROWDS=3-100,42,1045,1047,2039,2051)
 ram_cluster_test(crowds_drawn FILE crowds CASES Drawn LABELS long TIMEOUT 3300
