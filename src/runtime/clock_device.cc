@@ -68,8 +68,8 @@ std::string cure_for(MachineKind machine, const std::vector<std::string>& host_c
                                : "this machine is never paused or migrated";
   return (way.empty() ? "Azure and Hyper-V have no device that shows one"
                       : "For local reads, " + way + ", and restart the node") +
-         ". If " + word + ", --clock-device none makes reads local " +
-         "(docs/operating/virtual-machines.md)";
+         ". If " + word + ", --clock-device none makes reads local, " +
+         "but a pause would then make them stale (docs/operating/virtual-machines.md)";
 }
 
 }  // namespace
@@ -84,7 +84,7 @@ Result<std::unique_ptr<ClockDevice>> ClockDevice::open(const std::string& settin
     device->cure_ = "Local reads need Linux";
   } else if (setting == "none") {
     device->evidence_ = lease::Evidence::kSteady;
-    device->why_not_needed_ = "none; not needed, by --clock-device none";
+    device->why_not_needed_ = "none; --clock-device none says that this machine is never paused";
   } else {
     device->find_devices(machine_kind());
   }

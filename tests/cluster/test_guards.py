@@ -74,7 +74,7 @@ class Platforms(guests.Case):
                 self.assertEqual([status[name] for name in ("lease", "lease_reason", "health")],
                                  [0, "clock", "ok"])
                 self.assertEqual((status["reads_local"], status["reads_asked"] > 0), (0, True))
-                self.assertRegex(status["clock_guard"], f"^none, so {ASKS}.*{cure}")
+                self.assertRegex(status["clock_guard"], f"^none found, so {ASKS}.*{cure}")
                 node.kill()
 
     def test_the_machine_of_the_unguarded_suites_is_unguarded(self):
@@ -151,7 +151,7 @@ class OneKernel(guests.Case):
         other = self.nodes.add("other", *nodes.free_ports(2), [cluster[0].peer], ("--non-voting",))
         self.guest().start(other).wait_ok()
         for node in cluster:
-            node.wait_logged(ASKS)
+            node.wait_logged(f"{ASKS}.* but other runs elsewhere")
             self.assertEqual((has_lease(node), node.status()["health"]), (False, "ok"))
         self.assertEqual(other.kill(signal.SIGTERM), 0)
         wait_for_leases(cluster)
@@ -199,6 +199,15 @@ class MixedClusters(guests.Case):
         unguarded.wait_logged(f"can grant no read leases, and hands over to {other.name}")
         wait_for_leases(guarded)
         self.assertNotIn("may hand", self.transfer(cluster, old))
+
+    def test_a_plain_transfer_restores_local_reads(self):
+        unguarded, _, guarded = cluster = self.cluster_on(
+            [self.guest(), self.guest(), self.guest(**METAL)])
+        wait_for_leases([guarded])
+        self.transfer(cluster, unguarded)
+        guarded.wait_logged(f"{ASKS}, because the leader")
+        self.assertEqual(nodes.run("transfer", address_of(unguarded))[0], 0)
+        wait_for_leases([guarded])
 
 
 if __name__ == "__main__":

@@ -137,7 +137,7 @@ class StaleReads(GuestTest):
             self.assertRegex(nodes.run("status", address)[1],
                              r"\nclock +device: none; .*; a member's clock stood still \d+ time")
             status = json.loads(nodes.run("status", address, "--json")[1])["status"]
-        self.assertEqual(status["clock_guard"], "none; not needed, by --clock-device none")
+        self.assertRegex(status["clock_guard"], "^none; --clock-device none says")
         self.assertNotIn(ASKS, witness.log())
 
 

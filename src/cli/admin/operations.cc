@@ -201,8 +201,9 @@ void warn_if_target_may_yield(RespClient& client, const std::string& target) {
     return;
   }
   note("transfer", printable(target) +
-                       " takes no read lease. If that is because it cannot rely on its clock, it "
-                       "may hand leadership on to a voter that can; see `ram status` at that node");
+                       " takes no read lease. If that is because it cannot rely on its clock, no "
+                       "node reads locally while it leads, so it may hand leadership on. If it "
+                       "does not, `ram transfer` without --to restores local reads");
 }
 
 int run_transfer(const OperationFlags& flags) {

@@ -442,7 +442,7 @@ std::string StatusReport::how_reads_are_answered() const {
   if (reason == "clock") return "through the leader, because this node cannot rely on its clock";
   if (reason == "leader-has-none") {
     return "through the leader, because the leader cannot rely on its clock (`ram status` there "
-           "gives the cure)";
+           "says what to do)";
   }
   return status_.number("lease") != 0
              ? "from memory, under a lease for " + duration_of(status_.number("lease_ms"))

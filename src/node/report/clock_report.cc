@@ -1,7 +1,13 @@
 #include "node/report/clock_report.h"
 
+#include <algorithm>
+#include <cstddef>
+#include <optional>
 #include <string>
 #include <utility>
+#include <vector>
+
+#include "node/peer/member_description.h"
 
 namespace ram::node {
 namespace {
@@ -35,10 +41,26 @@ std::string misbehaviour(const lease::ClockFinding& found) {
   }
 }
 
-std::string why_unguarded(const lease::PauseWitness& witness) {
+// For a cluster that is mostly on this machine, which one member can cost its local reads.
+std::string member_elsewhere(const LocalNode& node) {
+  const std::vector<consensus::Server>& members = node.replica().latest().servers;
+  const auto is_elsewhere = [&node](const consensus::Server& member) {
+    return !node.options().kernel.has(incarnation_of(member));
+  };
+  const auto elsewhere = static_cast<size_t>(std::ranges::count_if(members, is_elsewhere));
+  if (elsewhere == 0 || 2 * elsewhere >= members.size()) return {};
+  const std::optional<MemberDescription> first =
+      decode_description(std::ranges::find_if(members, is_elsewhere)->description);
+  if (!first) return {};
+  return "That would not matter if all members ran on this machine, but " + first->name +
+         " runs elsewhere, has not restarted since a reboot, or is not upgraded yet. ";
+}
+
+std::string why_unguarded(const LocalNode& node, const lease::PauseWitness& witness) {
   const lease::PauseDevices& devices = witness.devices();
   if (devices.evidence == lease::Evidence::kNone) {
-    return "this node would not notice a pause of its machine. " + devices.cure;
+    return "this node would not notice a pause of its machine. " + member_elsewhere(node) +
+           devices.cure;
   }
   if (!witness.is_unreliable()) {
     return "the members have the same boot id but different clocks, as clones of a memory "
@@ -55,12 +77,15 @@ std::string why_unguarded(const lease::PauseWitness& witness) {
 std::string describe_guard(const LocalNode& node, const lease::PauseWitness& witness) {
   const lease::Guard guard =
       node.has_replica() ? node.leases().guard() : witness.guard(/*is_one_kernel=*/false);
-  if (guard == lease::Guard::kOneKernel)
+  if (guard == lease::Guard::kOneKernel) {
     return "none; not needed while all members share this machine";
+  }
   if (guard != lease::Guard::kNone) return witness.devices().description;
   // Without members, it does not know yet whether they share its machine.
   if (!node.has_replica() || !node.leases().times().on) return "none";
-  return "none, so reads ask the leader: " + why_unguarded(witness);
+  // A device would not make its reads local.
+  if (!node.options().wants_local_reads || node.options().no_read_lease) return "none";
+  return "none found, so reads ask the leader: " + why_unguarded(node, witness);
 }
 
 void ClockReport::say(Instant now, const lease::ClockFinding& found, Duration lease_length,
@@ -103,11 +128,11 @@ void ClockReport::follow_reads(Instant now, NoLease why, const LocalNode& node,
   if (std::exchange(why_, why) != why) why_since_ = now;
   if (why == said_ || now - why_since_ < kSettling || !node.clock_trusted()) return;
   if (why == NoLease::kClock) {
-    node.log().warning("reads ask the leader, because " + why_unguarded(witness));
+    node.log().warning("reads ask the leader, because " + why_unguarded(node, witness));
   } else if (why == NoLease::kLeaderHasNone) {
     node.log().warning(
         "reads ask the leader, because the leader cannot rely on its clock, and grants no read "
-        "leases; `ram status` at the leader gives the cure");
+        "leases; `ram status` at the leader says what to do");
   } else if (why == NoLease::kHolds) {
     node.log().info("reads are local again; clock device: " + describe_guard(node, witness));
   } else {
