@@ -14,10 +14,10 @@ import resp
 SIZE = 10_000_000
 
 
-def written_bytes(node):
-    """What the process has written to sockets and files."""
+def received_bytes(node):
+    """What the process has read from sockets and files. The kernel has no such count of send()."""
     lines = pathlib.Path(f"/proc/{node.process.pid}/io").read_text(encoding="ascii").splitlines()
-    return int(dict(line.split(": ") for line in lines)["wchar"])
+    return int(dict(line.split(": ") for line in lines)["rchar"])
 
 
 def with_bits(size, bits):
@@ -47,14 +47,14 @@ class LargeStrings(unittest.TestCase):
         self.assertTrue(found == expected, "the values differ")
 
     def sent_for(self, commands):
-        """By all nodes, since any of them may lead."""
-        before = sum(map(written_bytes, self.cluster))
+        """To all nodes, since any of them may lead. It includes the commands themselves."""
+        before = sum(map(received_bytes, self.cluster))
         self.client.call_all(commands)
         nodes.wait_equal_digests(self.cluster)
-        return sum(map(written_bytes, self.cluster)) - before
+        return sum(map(received_bytes, self.cluster)) - before
 
     def test_only_the_edit_is_sent(self):
-        self.assertGreater(self.sent_for([("SET", "whole", bytes(100_000))]), 200_000)
+        self.assertGreater(self.sent_for([("SET", "whole", bytes(100_000))]), 300_000)
         self.client.call("SETBIT", "b", 8 * SIZE - 1, 1)
         script = "redis.call('GETBIT', KEYS[1], ARGV[1]) redis.call('SETBIT', KEYS[1], ARGV[1], 1)"
         edits = {
