@@ -164,7 +164,7 @@ a_full_bag_is_rewritten_once(_) ->
         end),
         Inserts
     end,
-    Rewrites = count_calls({ram_transaction, run, 2}, fun() ->
+    Rewrites = count_calls({ram_transaction, run, 3}, fun() ->
         Inserts = ram_turns:with({ram_ets_bag, <<"bag">>}, ram_deadline:in(0), Queue),
         [true = erpc:receive_response(Each) || Each <- Inserts]
     end),

@@ -137,6 +137,7 @@ class Incidents(unittest.TestCase):
     def test_the_manual_has_the_rows_of_a_real_status(self):
         def shape(text):
             """Without the figures, and the names that a machine or an election chooses."""
+            text = re.sub(r"(?m)(^clock +device: none; not needed).*", r"\1", text)
             lines = (re.sub(r"[0-9a-f]{32}|\d[\d.:]* ?(ms|s|[KMGT]?i?B)?\b", "#", line).split()
                      for line in text.split("\n\n")[0].splitlines())
             return [*lines, text.split("\n\n")[1].splitlines()[0].split()]

@@ -84,13 +84,15 @@ std::string Founding::shared_name() const {
 std::string Founding::differing() const {
   std::vector<std::string> lists;
   for (const auto& [address, answer] : answers_) {
-    if (answer.phase != Phase::kFresh || !concerned(address, answer)) continue;
-    if (!may_vote(answer.description)) continue;
+    if (answer.phase == Phase::kMember || answer.phase == Phase::kWithdrawn) continue;
+    if (!concerned(address, answer) || !may_vote(answer.description)) continue;
+    // An old node with the lowest id has made a proposal, which this one refuses.
     if (level_of(answer.description) < kLevelServedMin) {
       return "all bootstrapping nodes to support format level " + number_of(kLevelServedMin) +
              "; " + what_runs(answer.description) + " at " + address +
              ", so start it with this version, and without --hold-level";
     }
+    if (answer.phase != Phase::kFresh) continue;
     if (!same_members(answer.list, self_.list)) {
       lists.push_back(address + " (it has " + as_line(answer.list) + ")");
     } else if (answer.expect != self_.expect) {
