@@ -191,5 +191,29 @@ TEST_F(UnconfirmedWrites, FollowTheInvalidationsAlsoIfTheyChangeNothingOrFail) {
   EXPECT_TRUE(ask(bob_, "SET c 1\r\n").starts_with(">2\r\n$10\r\ninvalidate\r\n_\r\n-CLUSTERDOWN"));
 }
 
+class UnconfirmedWritesWithoutUsers : public FrontTest {};
+
+// The first write changes nothing, so the invalidation is sent ahead of its reply.
+TEST_F(UnconfirmedWritesWithoutUsers, RepeatAnInvalidationThatAnOlderReplyHasFollowed) {
+  TestClient& client = connect();
+  fake_node().lease = false;
+  ask(client, "HELLO 3\r\nCLIENT TRACKING ON\r\nGET a\r\n");
+  for (const char* requests :
+       {"DEL c\r\n", "MULTI\r\nGET a\r\nSET x 1\r\nEXEC\r\n", "SET y 1\r\n"}) {
+    client.type(requests);
+    front_->turn();
+    if (fake_node().run_fences() > 0) front_->turn();
+  }
+  ASSERT_EQ(fake_node().run_writes(2), 2U);
+  ASSERT_TRUE(fake_node().cluster().commit(std::move(Batch().put("0", "a", "new"))).ok());
+  ASSERT_EQ(fake_node().run_writes(), 1U);
+  settle();
+  const std::string replies = client.replies();
+  const size_t old_value = replies.find("*2\r\n_\r\n+OK\r\n");
+  ASSERT_NE(old_value, std::string::npos) << replies;
+  EXPECT_NE(replies.find("invalidate\r\n*1\r\n$1\r\na\r\n", old_value), std::string::npos)
+      << replies;
+}
+
 }  // namespace
 }  // namespace ram::resp
