@@ -158,6 +158,8 @@ enum class HealthCode : uint8_t {
   kMigrationStalled,
   // Since 0.9. A note.
   kManyMembers,
+  // Since 0.10. A note beside kNoQuorum.
+  kRestartedEmpty,
 };
 // "loading", "no-quorum", "voter-unreachable" and so on.
 RAM_EXPORT std::string_view health_code_name(HealthCode code);
@@ -227,7 +229,7 @@ struct NodeStatus {
   NoLease lease_reason = NoLease::kHolds;
   Reads reads = Reads::kLocal;  // of this node's calls that do not ask for more
   // How old a stale read here may be: it shows every write that was acknowledged, by whichever
-  // node, so long ago. -1: not known (no lease since this node began).
+  // node, so long ago. -1: not known (no lease or read barrier since this node began).
   int64_t age_ms = -1;
   int64_t complete_until_ms = 0;  // wall clock, for people; 0: not known
   uint64_t reads_local = 0;       // answered at once, from memory
@@ -301,7 +303,7 @@ struct NodeStatus {
   bool clock_distrusted = false;
   // In one line: the device that shows this node a pause of its machine
   // (NodeOptions::clock_device), or why it needs none. If its reads ask the leader for lack of one,
-  // this gives the cure.
+  // this says how to provide it.
   std::string clock_guard;
   // How often this node has found that the clock of another member stood still.
   uint64_t clock_stalls = 0;

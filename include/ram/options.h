@@ -112,7 +112,8 @@ struct NodeOptions {
   bool leases = true;
   double clock_drift = 0.2;
   // How long stop() may take to leave the cluster cleanly; 0: not at all, the node stops at once
-  // and the others notice by its silence. At most 10 min.
+  // and the others notice by its silence. At most 10 min. The last voter waits up to 10 min longer
+  // while a joiner copies its data.
   std::chrono::nanoseconds leave_timeout = std::chrono::seconds(5);
   // While this node leads: a member that is silent for so long is removed. It comes back by itself.
   // failover_after to 24 h.

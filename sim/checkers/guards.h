@@ -4,7 +4,7 @@
 // An unguarded leader has yielded to a guarded voter that is near and willing. All that takes few
 // changes of the leader, and then the leader stays.
 //
-// It tells who is guarded from the machines, not from what the nodes report.
+// The machines decide which nodes count as guarded; the nodes' own reports are not trusted.
 #pragma once
 
 #include "sim/run.h"

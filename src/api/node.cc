@@ -193,6 +193,12 @@ Status leave_unasked(const Node& node) {
   return inside.worded(inside.runtime->leave());
 }
 
+void wait_while_listening(const Node& node) {
+  auto& inside = TableAccess::inside(node);
+  // A node that does not serve by then says why in its status.
+  (void)inside.wait_for<Status>([&](auto done) { inside.runtime->when_listened(std::move(done)); });
+}
+
 Result<std::unique_ptr<Node>> Node::start(NodeOptions options) {
   if (options.on_failure) {
     options.on_failure = [told = std::move(options.on_failure)](const Status& failure) {
@@ -202,6 +208,7 @@ Result<std::unique_ptr<Node>> Node::start(NodeOptions options) {
   Result<std::unique_ptr<Node>> node = TableAccess::start_node(std::move(options), {});
   if (!node.ok()) return with_field_names(node.status());
   (*node)->inside_->names_fields = true;
+  wait_while_listening(**node);
   return node;
 }
 
@@ -395,6 +402,15 @@ void Node::status(Callback<Result<NodeStatus>> callback) const {
 Result<NodeStatus> Node::status() const {
   return inside_->wait_for<Result<NodeStatus>>(
       [this](auto callback) { status(std::move(callback)); });
+}
+
+Result<CopyProgress> copy_progress(const Node& node) {
+  auto& inside = TableAccess::inside(node);
+  return inside.wait_for<Result<CopyProgress>>([&](Callback<Result<CopyProgress>> callback) {
+    look(*inside.runtime, std::move(callback), [](const NodeCore& core, Instant) {
+      return CopyProgress{core.membership().has_met_member(), core.membership().copy_progress()};
+    });
+  });
 }
 
 void Node::members(Callback<Result<std::vector<Member>>> callback) const {

@@ -245,6 +245,18 @@ inline constexpr const char* kDestroyedInCallback =
     "a node was destroyed in one of its own callbacks, and would wait for that thread for ever; "
     "destroy it in another thread, and let callbacks capture a Table instead of a shared_ptr to it";
 
+// Blocks through the listening time, as Node::start() does and start_shard_node() does not.
+RAM_EXPORT void wait_while_listening(const Node& node);
+
+// What a supervisor needs to tell a slow start or stop from one that is stuck.
+struct CopyProgress {
+  bool has_met_member = false;  // while this node had no data
+  // Changes while this node copies the data, or as the last voter waits for another to.
+  uint64_t steps = 0;
+};
+// Blocks until the node's thread answers. Errors: as Node::status().
+RAM_EXPORT Result<CopyProgress> copy_progress(const Node& node);
+
 // The two steps of Node::leave(). OK: the others keep their quorum without this node, or have none.
 // `done` is called once, on any thread.
 RAM_EXPORT void ask_to_leave(const Node& node, const std::function<void(Status)>& done);

@@ -83,9 +83,10 @@ std::vector<Flush> Machine::take_flushes() {
   return std::exchange(tables_.flushes(), {});
 }
 
-void Machine::found_anew(ClusterId cluster) {
+void Machine::found_anew(ClusterId cluster, bool has_every_write) {
   recovering_from_ = parameters_.cluster;
   parameters_.found_anew(cluster);
+  if (has_every_write) return;
   staging_.tell_apart(revision_);
   revision_ = revision_ + kRevisionsLostMax;
   publish(applied_);

@@ -86,7 +86,9 @@ class Machine {
   // counts on from kRevisionsLostMax above. What is still to be applied of the log of the cluster
   // that was comes next, and then end_of_log(): until then conditions mean revisions as they were
   // told, though these writes get others. Whoever joins it gets the order of this store.
-  void found_anew(ClusterId cluster);
+  // With `has_every_write`, nobody has seen a revision that this log lacks, so revisions go on
+  // without a jump.
+  void found_anew(ClusterId cluster, bool has_every_write = false);
   void end_of_log();
 
   // The state goes on as that of the split's child, which waits for its start. It takes the split

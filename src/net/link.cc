@@ -104,7 +104,8 @@ void Link::dial(std::vector<Endpoint> to) {
 void Link::connect(const std::vector<Endpoint>& to) {
   state_ = State::kDialling;
   timer_.cancel();
-  dialler_.dial(to, options_.connect_timeout, [this](Result<std::unique_ptr<Stream>> connected) {
+  const Duration patience = std::min(options_.connect_timeout, options_.dial_timeout_max);
+  dialler_.dial(to, patience, [this](Result<std::unique_ptr<Stream>> connected) {
     was_refused_ = !required_ && reason_of(connected.status()) == Reason::kNobodyListens;
     if (!connected.ok()) return attempt_failed(connected.status().message());
     stream_ = std::move(*connected);

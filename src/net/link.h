@@ -69,6 +69,8 @@ struct LinkOptions {
   Hello self;  // with the lane of this link
   // For an IP address to connect, and then for the peer to answer (handshake_timeout.h).
   Duration connect_timeout = std::chrono::seconds(1);
+  // Limits the first of those two steps, so that a host which returns is found soon.
+  Duration dial_timeout_max = Duration::max();
   // Between the starts of two attempts: doubles from the first to the second, with jitter.
   Duration retry_min = std::chrono::milliseconds(50);
   Duration retry_max = std::chrono::seconds(1);

@@ -157,13 +157,14 @@ void NodeCore::answer_from_sessions() {
 
 // The whole log counts: what nobody acknowledged may take effect, what anyone did must. Where a
 // state was on its way the log is gone: then it is the state before, which is whole.
-void NodeCore::found_anew(Instant now) {
+void NodeCore::found_anew(Instant now, bool has_every_write) {
   RAM_CHECK(node_.slot().has_data());
   snapshots_.abandon("this node continues alone");
   const bool less = node_.replica().installing();
   // Another shard may have their slots by now, so these writes must not be acknowledged.
   if (node_.machine().served().is_shard()) own_.fail_all(no_majority());
-  node_.machine().found_anew(ClusterId{node_.draw_random(), node_.draw_random() | 1});
+  node_.machine().found_anew(ClusterId{node_.draw_random(), node_.draw_random() | 1},
+                             has_every_write);
   if (!less) apply_up_to(node_.replica().last());
   listeners_.on_recovery();
   node_.machine().end_of_log();

@@ -22,6 +22,7 @@
 #include "lease/kernel.h"
 #include "lease/times.h"
 #include "machine/parameters.h"
+#include "node/membership/askers.h"
 #include "owners/owners.h"
 #include "ram/node_status.h"
 #include "ram/options.h"
@@ -132,6 +133,7 @@ struct CoreOptions {
   // Divides this node's own memory limit into shares, which lower `limits`. Null: no shares.
   std::function<MemoryShares(size_t limit)> share_memory = nullptr;
   size_t fitting_bytes = SIZE_MAX;  // the most data that this process has room for
+  Askers askers = {};               // with the end of this process's listening time
 };
 
 // The sender of a frame, as authenticated by the link that the frame came on.

@@ -174,6 +174,7 @@ void NodeCore::link_up(Instant now, const std::string& address) {
     for (const consensus::Server& server : members.servers) resend_if_affected(server.id);
   }
   recovery_.on_link_up(now, address);
+  if (!membership_.spent()) membership_.meetings().on_link_up(address);
   availability_.on_link_up();
   if (node_.has_replica()) node_.peers().report_relay_losses(address);
   if (node_.has_replica() && !node_.leads() && node_.leader()) resend_if_affected(node_.leader());

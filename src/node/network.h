@@ -60,6 +60,11 @@ class Network {
   virtual bool may_lead_here(const std::string& /*address*/) const { return false; }
   // Another node runs at `address`: a link to it is up, or one of the two rejects the other.
   virtual bool is_running(const std::string& /*address*/) const { return false; }
+  // The IP:PORT at which the control link to `address` is up with the process `incarnation`. Empty:
+  // it is not, or this network cannot tell.
+  virtual std::string reached_at(const std::string& /*address*/, NodeId /*incarnation*/) const {
+    return {};
+  }
   // `address` is that of a member, whose process is `incarnation`. If that has connected to this
   // node, the links to `address` may dial it without DNS. Call it with each heartbeat.
   virtual void locate(const std::string& /*address*/, NodeId /*incarnation*/) {}

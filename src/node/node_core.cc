@@ -47,7 +47,8 @@ NodeCore::NodeCore(CoreOptions options, store::StoreSlot& slot, ReadGate& gate,
       level_(node_, membership_,
              [this](Instant now, SharedBytes& record) { submit_record(now, record); }),
       admin_(node_, membership_, level_),
-      recovery_(node_, membership_, [this](Instant now) { found_anew(now); }),
+      recovery_(node_, membership_,
+                [this](Instant now, bool has_every_write) { found_anew(now, has_every_write); }),
       reporter_(node_, membership_, availability_, snapshots_, level_, gate, reads_, own_,
                 leadership_.grants, memory_) {
   RAM_CHECK(node_.id() && !node_.options().name.empty());

@@ -380,7 +380,7 @@ class NodeCore final : consensus::Transport,
   void answer_from_sessions();
   // Tells waiters, listeners and owners of the slots that the machine serves now.
   void follow_served_slots();
-  void found_anew(Instant now);
+  void found_anew(Instant now, bool has_every_write);
 
   // ---- staying within the room (core_room.cc) ----
   void renew_shares();

@@ -166,7 +166,7 @@ IoThread::IoThread(size_t number, OnTlsFailure on_tls_failure)
 
 IoThread::~IoThread() = default;
 
-Status IoThread::start(ServerState& server) {
+Status IoThread::start(ServerState& server, const std::function<void()>& first) {
   front_ = std::make_unique<Front>(server, [this] { loop_.wake(); });
   front_->channels().held_switches().start(make_port_prober(loop_));
   loop_.on_pass([this] { pass(); });
@@ -175,8 +175,9 @@ Status IoThread::start(ServerState& server) {
   handle_->thread = this;
   front_->calls().completions()->on_light_results([this] { on_light_results(); });
   sweep_timer_.start(kSweepEvery, [this] { sweep(); });
-  Result<SizedThread> thread = try_named_thread("ram-io-" + std::to_string(number_), [this] {
+  Result<SizedThread> thread = try_named_thread("ram-io-" + std::to_string(number_), [this, first] {
     const CLocale locale;
+    if (first) first();
     loop_.run();
   });
   if (!thread.ok()) return thread.status();

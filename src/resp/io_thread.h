@@ -49,8 +49,9 @@ class IoThread {
   IoThread(const IoThread&) = delete;
   IoThread& operator=(const IoThread&) = delete;
 
-  // `server` must exist until join() has returned.
-  Status start(ServerState& server);
+  // `server` must exist until join() has returned. The thread calls `first`, if that is not empty,
+  // before it serves.
+  Status start(ServerState& server, const std::function<void()>& first);
   // Ends the thread, and closes the connections that are left.
   void join();
 

@@ -277,6 +277,7 @@ Result<std::unique_ptr<Server>> Server::start(Node& node, ServerOptions options)
   const tls::Files files = options.tls;
   const bool tells_of_files = !options.node_tells_of_tls;
   const size_t io_threads = options.io_threads;
+  const std::function<void()> before_serving = std::move(options.before_serving);
   auto inside = std::make_unique<Inside>(std::move(options));
   Inside* const in = inside.get();
   while (in->threads.size() < io_threads) {
@@ -307,7 +308,7 @@ Result<std::unique_ptr<Server>> Server::start(Node& node, ServerOptions options)
   if (!tls_listen.empty()) in->warn_of_strangers(tls_listen, in->tls_address);
   // The first thread starts last, because it hands connections to the others.
   for (size_t i = in->threads.size(); i > 0; --i) {
-    Status started = in->threads[i - 1]->start(*in->state);
+    Status started = in->threads[i - 1]->start(*in->state, i == 1 ? before_serving : nullptr);
     if (started.ok()) continue;
     in->listeners.clear();
     for (const auto& thread : std::span(in->threads).subspan(i - 1)) thread->join();

@@ -52,6 +52,8 @@ struct ServerOptions {
   FrontOptions limits;
   // Where log lines go, called from any of the server's threads; empty: nowhere.
   std::function<void(Severity, std::string_view)> log;
+  // Called on the thread that accepts connections, which wait until it returns. May be empty.
+  std::function<void()> before_serving = nullptr;
 };
 
 class Server {

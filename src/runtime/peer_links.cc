@@ -6,6 +6,7 @@
 #include "base/limits.h"
 #include "net/loop.h"
 #include "net/text.h"
+#include "node/membership/askers.h"
 #include "node/peer/member_description.h"
 
 namespace ram::node {
@@ -171,6 +172,11 @@ bool PeerLinks::is_running(const std::string& address) const {
   return link != nullptr && !link->rejection().empty();
 }
 
+std::string PeerLinks::reached_at(const std::string& address, NodeId incarnation) const {
+  const std::optional<net::Shortcut> live = routes_.shortcut_by_control(address);
+  return live && live->peer == incarnation ? live->at.text() : "";
+}
+
 void PeerLinks::locate(const std::string& address, NodeId incarnation) {
   routes_.locate(loop_.dispatched_until(), address, incarnation);
 }
@@ -208,6 +214,11 @@ void PeerLinks::dial(const std::string& address, Lane lane,
   net::LinkOptions options{.to = *to, .self = self_};
   options.self.lane = lane;
   options.connect_timeout = timeouts_.link_step;
+  if (lane == Lane::kControl) {
+    // A node that starts there must be asked within its listening time.
+    options.dial_timeout_max = kRedialInterval;
+    options.retry_max = to->is_loopback() ? kRedialIntervalOnLoopback : kRedialInterval;
+  }
   options.dead_after = dead_after(lane);
   options.security = security_.get();
   options.lookup = lookup_;

@@ -96,6 +96,7 @@ class PeerLinks final : public Network, private PeerRoutes::Io {
   std::string rejection(const std::string& address) const override;
   bool may_lead_here(const std::string& address) const override;
   bool is_running(const std::string& address) const override;
+  std::string reached_at(const std::string& address, NodeId incarnation) const override;
   void locate(const std::string& address, NodeId incarnation) override;
   OwnAddress probe_own_address() override {
     return clone_check_.probe(timeouts_.link_step, security_.get());

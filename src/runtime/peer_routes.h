@@ -89,6 +89,8 @@ class PeerRoutes {
 
   // The node to which its link, or the one that it shares, is up. None: there is no such link.
   NodeId live_peer(const std::string& address) const;
+  // That node, and where the link has reached it.
+  std::optional<net::Shortcut> shortcut_by_control(const std::string& address) const;
   // The node that last answered, even if the link is down. Requires: the route exists.
   NodeId last_peer(const std::string& address) const;
   // The routes on the other lanes that have the same address or peer, and a link of their own.
@@ -129,7 +131,6 @@ class PeerRoutes {
   void dial(const std::string& address, Lane lane, Route& route);
   void set_shortcut(const std::string& address, Lane lane,
                     const std::optional<net::Shortcut>& shortcut);
-  std::optional<net::Shortcut> shortcut_by_control(const std::string& address) const;
   void follow_control(const std::string& address);
   // The claimant of a member's address, unless it has a rival. Else none.
   NodeId only_claimant(const std::string& address, const Member& member) const;

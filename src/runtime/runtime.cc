@@ -42,6 +42,8 @@ namespace {
 
 // Vectors that a burst has grown beyond this give their memory back.
 constexpr size_t kCallsKept = 16'384;
+// How long after the listening time calls still wait for a bootstrap that is near.
+constexpr Duration kBootstrapPatience = std::chrono::seconds(2);
 // More than this is worth a wake-up, and would keep an I/O thread from its clients.
 constexpr size_t kVisitWritesMax = 4;
 constexpr size_t kVisitBytesMax = size_t{16} << 10U;
@@ -274,6 +276,14 @@ Status Runtime::listen() {
                   ", the peer address, can join, read and change everything; use "
                   "--cluster-secret-file to authenticate peers");
   }
+  // No cluster can expect a member at a port that the kernel has just picked.
+  if (listen->port != 0) {
+    const bool is_local = listen->is_loopback() && advertised.is_loopback();
+    listens_until_ = loop_->now() + (is_local ? kListeningTimeOnLoopback : kListeningTime);
+    const bool resumes = data_ && !data_->stored_name().empty();
+    calls_wait_for_listening_ = !resumes && !waits_for_join_list() && !options_.non_voting &&
+                                !options_.no_bootstrap && shard_.split_from.empty();
+  }
   if (name_.empty()) name_ = options_.name.empty() ? advertised.text() : options_.name;
   return {};
 }
@@ -362,6 +372,7 @@ void Runtime::run() {
   audience_->set_wake([this] { loop_->wake(); });
   make_core();
   loop_->run();
+  if (left_.ok()) core_->membership().last_copy().warn_of_exit(loop_->now());
   stayed_member_ =
       data_ && (leave_deadline_ == kNever || core_->membership().departure().stays_member());
 
@@ -396,7 +407,9 @@ void Runtime::make_core() {
   const size_t memory_limit =
       core_ ? core_->memory().own_limit(slot_.current()) : initial_memory_limit(options_);
   Remains remains;
+  Askers askers(listens_until_);
   if (core_) {
+    askers = core_->membership().founding().askers();
     // The owners' keys belong to the previous incarnation, whose keys the other nodes release.
     owners_->lose_all();
     clock_trusted_ = core_->node().clock_trusted();
@@ -427,6 +440,7 @@ void Runtime::make_core() {
   // A core that expects a founder, and has no address to ask, bootstraps nothing.
   core.expect = waits_for_join_list() ? 1 : options_.expect;
   core.former = former_;
+  core.askers = std::move(askers);
   core.parameters.failover_after = options_.failover_after;
   core.parameters.voters_max = static_cast<uint32_t>(options_.voters_max);
   core.parameters.leases = options_.leases;
@@ -646,9 +660,14 @@ void Runtime::tell_listeners(Instant now) {
   }
 }
 
+Instant Runtime::leave_deadline() const {
+  if (leave_deadline_ == kNever) return kNever;
+  return leave_deadline_ + core_->membership().departure().extension();
+}
+
 void Runtime::turn_leaving(Instant now) {
   if (leave_deadline_ == kNever) return;
-  const bool late = now >= leave_deadline_;
+  const bool late = now >= leave_deadline();
   if (!late && !core_->membership().has_left()) return;
   const bool stays_member = core_->membership().departure().stays_member();
   const DiskInfo disk = core_->status(now).disk;
@@ -666,8 +685,7 @@ void Runtime::turn_leaving(Instant now) {
     log_->info(core_->node().has_replica() ? "left the cluster"
                                            : "stopped; this node is in no cluster");
     loop_->stop();
-  } else if (core_->membership().departure().has_recovered() && !data_ &&
-             core_->status(now).members == 1) {
+  } else if (!data_ && core_->status(now).members == 1) {
     left_ = Status::unavailable(
         "stopped with the only copy of the data, because no other node joined within "
         "--leave-timeout; restore a dump with --bootstrap-from");
@@ -726,12 +744,18 @@ void Runtime::feed(Instant now, Call& call) {
                 std::move(write.flushed_by));
 }
 
+bool Runtime::is_listening(Instant now) const {
+  const Founding& founding = core_->membership().founding();
+  if (founding.phase() == Phase::kFresh && core_->membership().has_met_member()) return false;
+  return now < listens_until_ || founding.is_near();
+}
+
 void Runtime::turn_ok_waits(Instant now) {
   if (ok_waits_.empty()) return;
   const NodeStatus status = this->status(now);
   std::vector<OkWait> waits = std::exchange(ok_waits_, {});
   for (OkWait& wait : waits) {
-    if (status.state == NodeState::kOk) {
+    if (status.state == NodeState::kOk || (wait.ends_with_listening && !is_listening(now))) {
       wait.done(Status());
     } else if (now >= wait.deadline) {
       const std::string why = status.waiting_for.empty() ? "" : "; " + status.waiting_for;
@@ -755,7 +779,7 @@ void Runtime::arm_timer(Instant now) {
   Instant next = std::max(core_->next_deadline(), now);
   for (const OkWait& wait : ok_waits_) next = std::min(next, wait.deadline);
   for (const Alarm& alarm : alarms_) next = std::min(next, alarm.when);
-  next = std::min(next, leave_deadline_);
+  next = std::min(next, leave_deadline());
   if (next == kNever) {
     timer_->cancel();
   } else {
@@ -943,6 +967,13 @@ void Runtime::shard_admin(ShardRequest request, Instant deadline, FenceDone done
 void Runtime::when_ok(Instant deadline, FenceDone done) {
   push(input(std::move(done), [this, deadline](Instant, FenceDone then) {
     ok_waits_.push_back({deadline, std::move(then)});
+  }));
+}
+
+void Runtime::when_listened(FenceDone done) {
+  if (!calls_wait_for_listening_) return done(Status());
+  push(input(std::move(done), [this](Instant, FenceDone then) {
+    ok_waits_.push_back({listens_until_ + kBootstrapPatience, std::move(then), true});
   }));
 }
 

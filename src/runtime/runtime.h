@@ -143,6 +143,9 @@ class Runtime {
   // Completes with OK once the node's state is kOk. At the deadline, it fails with kUnavailable and
   // says what the node is waiting for.
   void when_ok(Instant deadline, FenceDone done);
+  // Completes once this node serves, or will not by a bootstrap that waited only for its listening
+  // time (node/membership/askers.h).
+  void when_listened(FenceDone done);
   void operate(AdminKind kind, std::string_view name, Instant deadline, FenceDone done);
   void recover(bool others_are_dead, std::function<void(Result<std::string>)> done);
   // As in api/server_port.h.
@@ -196,6 +199,7 @@ class Runtime {
   struct OkWait {
     Instant deadline;
     FenceDone done;
+    bool ends_with_listening = false;
   };
   struct Alarm {
     Instant when;
@@ -232,6 +236,9 @@ class Runtime {
   bool are_clocks_due(Instant now) const;
   Instant look_at_clocks();
   void feed(Instant now, Call& call);
+  bool is_listening(Instant now) const;
+  // When a departure is given up; kNever: there is none.
+  Instant leave_deadline() const;
   void turn_ok_waits(Instant now);
   void turn_leaving(Instant now);
   void ring_alarms(Instant now);
@@ -271,6 +278,8 @@ class Runtime {
   std::string name_;
   std::string address_;
   std::string client_address_;  // advertised to other nodes; empty: none
+  Instant listens_until_ = Instant::min();
+  bool calls_wait_for_listening_ = false;
   SizedThread thread_;
   std::once_flag stopped_;
   std::atomic<std::thread::id> thread_id_;

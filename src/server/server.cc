@@ -23,6 +23,7 @@ Result<std::unique_ptr<Server>> Server::start(ServerOptions options) {
   if (!plan.ok()) return with_field_names(plan.status());
   Result<std::unique_ptr<server::Service>> service = server::Service::start(std::move(*plan));
   if (!service.ok()) return with_field_names(service.status());
+  wait_while_listening((*service)->node());
   auto inside = std::make_unique<Inside>();
   inside->service = std::move(*service);
   return std::unique_ptr<Server>(new Server(std::move(inside)));

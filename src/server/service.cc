@@ -34,6 +34,7 @@ Result<std::unique_ptr<Service>> Service::start(Plan plan) {
   const auto users = std::make_shared<access::Users>(node, resp::catalogue());
   plan.page.site.users = plan.front.limits.users = users;
   plan.passwords->tell(users);
+  plan.front.before_serving = [&node] { wait_while_listening(node); };
   Result<std::unique_ptr<resp::Server>> front = resp::Server::start(node, std::move(plan.front));
   if (!front.ok()) return front.status();
   service->front_ = std::move(*front);

@@ -324,10 +324,10 @@ int run(server::Plan plan, const ServeOptions& options, const BootstrapFile& fil
 
   announce(node, front, options);
   warn_of_unknown_variables(unknown, options);
-  // A node with a list does not wait: the other nodes may be started after this one.
-  if (options.join.empty() && has_service_manager()) wait_until_serving(node, front, signals);
-  if (const Status sent = notify_systemd("READY=1"); !sent.ok()) {
-    options.log(Severity::kWarning, sent.message());
+  if (has_service_manager() && wait_until_serving(node, front, signals)) {
+    if (const Status sent = notify_systemd("READY=1"); !sent.ok()) {
+      options.log(Severity::kWarning, sent.message());
+    }
   }
 
   const std::string reason = follow_room_until_stop(room, signals, options);
@@ -335,7 +335,9 @@ int run(server::Plan plan, const ServeOptions& options, const BootstrapFile& fil
   (void)notify_systemd("STOPPING=1");
   front.redirect_clients();
   const auto deadline = std::chrono::steady_clock::now() + options.leave_timeout;
-  const Status left = reason == kAskedToLeave ? leave_unasked(node) : node.stop();
+  const Status left = stop_under_systemd(node, options.leave_timeout, [&] {
+    return reason == kAskedToLeave ? leave_unasked(node) : node.stop();
+  });
   // The others still count on the lease of a node that ran out of time, until they get its notice.
   if (left.ok() && std::chrono::steady_clock::now() < deadline) watchdog::dismiss();
   founding.reset();

@@ -62,6 +62,11 @@ class Admission {
     };
     // Called once for each joiner that is refused.
     std::function<void(const std::string& line)> log_refusal = [](const std::string&) {};
+    // As in Pair.
+    std::function<bool(NodeId voter)> is_proved_dead = [](NodeId) { return false; };
+    std::function<bool(const std::string& name)> has_voted = [](const std::string&) {
+      return false;
+    };
   };
 
   explicit Admission(Rules rules) : rules_(std::move(rules)) {}
@@ -118,6 +123,9 @@ class Admission {
   // in any more, whatever it asked for before. Of use to whoever leads next, too.
   void leave(Instant now, NodeId node, Leaving when);
   bool leaving(NodeId node) const { return leaving_.contains(node); }
+
+  // A voter of `members` waits for its removal.
+  bool has_leaving_voter(const consensus::Configuration& members) const;
 
   enum class Going : uint8_t { kEvicted, kLeaves, kStops };
   using IsUp = FunctionRef<bool(const consensus::Server&)>;
@@ -243,6 +251,8 @@ class Admission {
   // `replica`'s configuration without `member`, if a majority of what remains is there.
   std::optional<consensus::Configuration> without(Instant now, NodeId member,
                                                   const consensus::Replica& replica) const;
+  // Whether `member` is a voter of a pair that could later heal, unaware of its removal (pair.h).
+  bool could_heal_alone(const consensus::Configuration& members, NodeId member) const;
   bool answers(Instant now, NodeId member) const;
   bool is_being_removed(Instant now, const consensus::Server& server) const;
   bool has_live_majority(Instant now, const consensus::Configuration& members, NodeId leader) const;

@@ -6,6 +6,7 @@
 #include "base/limits.h"
 #include "node/membership/admission.h"
 #include "node/membership/admission_helpers.h"
+#include "node/membership/pair.h"
 #include "node/membership/voter_rules.h"
 #include "node/peer/member_description.h"
 #include "node/report/rejections.h"
@@ -69,6 +70,20 @@ void Admission::leave(Instant now, NodeId node, Leaving when) {
   leaver.when = std::max(leaver.when, when);
 }
 
+bool Admission::has_leaving_voter(const Configuration& members) const {
+  return std::ranges::any_of(leaving_, [&](const auto& leaver) {
+    const Server* server = members.find(leaver.first);
+    return leaver.second.when == Leaving::kNow && server != nullptr && server->role == Role::kVoter;
+  });
+}
+
+bool Admission::could_heal_alone(const Configuration& members, NodeId member) const {
+  if (!is_pair(members) || members.find(member)->role != Role::kVoter) return false;
+  const auto leaver = leaving_.find(member);
+  const bool has_asked = leaver != leaving_.end() && leaver->second.when == Leaving::kNow;
+  return !has_asked && !rules_.is_proved_dead(member);
+}
+
 bool Admission::is_being_removed(Instant now, const Server& server) const {
   const auto found = leaving_.find(server.id);
   if (found == leaving_.end()) return false;
@@ -120,9 +135,12 @@ std::string Admission::why_must_stay(Instant now, const Configuration& members, 
       return is_dead(server) && disks_allow_demotion(members, server, /*has_successor=*/false,
                                                      rules_.disk_voters_kept);
     };
-    if (count_voters(rest, is_dead) >= 2 && std::ranges::any_of(rest.servers, can_lose_vote)) {
-      --down;
-    }
+    // The rules for disks may allow no second demotion.
+    const auto is_diskless = [&](const Server& s) {
+      return is_dead(s) && !has_disk(s.description);
+    };
+    down -= std::max<size_t>(count_voters(rest, is_diskless),
+                             std::ranges::any_of(rest.servers, can_lose_vote) ? 1 : 0);
   }
   if (up > down) return {};
   return "the cluster would lose its quorum, because " +
@@ -218,6 +236,11 @@ std::string Admission::evict(Instant now, NodeId member, const Replica& replica)
     return name + " is alive, heard " + milliseconds_text(now - last_heard(member)) +
            " ago; `ram leave` at that node removes it";
   }
+  if (could_heal_alone(replica.latest(), member)) {
+    return name +
+           " is one of two voters, and could continue alone if it is only cut off; restart it, or "
+           "if it is gone for good, run `ram recover` here";
+  }
   // An accepted eviction goes on when the majority is back, so its repeats must not be refused.
   const auto is_up = [&](const Server& s) {
     return s.id == replica.id() || (answers(now, s.id) && !is_catching_up(now, s));
@@ -233,7 +256,7 @@ std::string Admission::evict(Instant now, NodeId member, const Replica& replica)
 // cluster would be lost with a voter that only wanted to go.
 std::optional<Configuration> Admission::without(Instant now, NodeId member,
                                                 const Replica& replica) const {
-  if (member == replica.id()) return {};
+  if (member == replica.id() || could_heal_alone(replica.latest(), member)) return {};
   Configuration next = replica.latest();
   std::erase_if(next.servers, [member](const Server& server) { return server.id == member; });
   if (!has_live_majority(now, next, replica.id())) return {};

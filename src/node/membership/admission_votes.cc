@@ -5,6 +5,7 @@
 
 #include "node/membership/admission.h"
 #include "node/membership/admission_helpers.h"
+#include "node/membership/pair.h"
 #include "node/membership/voter_rules.h"
 #include "node/peer/member_description.h"
 
@@ -18,7 +19,7 @@ using consensus::Server;
 // A leaving voter got a successor, and then crashed and resumed as an ordinary member.
 NodeId Admission::surplus_voter(Instant now, const Replica& replica) const {
   const Configuration& members = replica.latest();
-  if (members.voters() <= rules_.voters_max) return {};
+  if (members.voters() <= rules_.voters_max || is_pair(members)) return {};
   const bool all_stay = std::ranges::all_of(members.servers, [&](const Server& server) {
     if (server.role != Role::kVoter) return true;
     return !leaving(server.id) && may_vote(server.description) &&
@@ -89,8 +90,11 @@ std::optional<Configuration> Admission::promote(Instant now, const Replica& repl
   const NodeId standby = next_voter(now, replica, members, needs_successor);
   if (!standby) return {};
   Configuration next = with_role(members, standby, Role::kVoter);
-  // With two voters the loss of either stops the cluster: from one, go on to three.
-  if (members.voters() == 1 && !needs_successor &&
+  // With two voters the loss of either stops the cluster: from one, go on to three. But a voter
+  // that returns under its name will probably do so after a crash too, and a pair then heals.
+  const bool restores_pair =
+      is_pair(next) && rules_.has_voted(described_name(members.find(standby)->description));
+  if (members.voters() == 1 && !needs_successor && !restores_pair &&
       !next_voter(now, replica, next, /*replaces_last_voter=*/false))
     return {};
   // With an even number it takes one more to decide, and nothing is won: not while one of them is
@@ -144,21 +148,19 @@ std::optional<Configuration> Admission::pass_on_vote(Instant now, const Replica&
 // An unreachable voter loses its vote before a standby gets it. In this order no step needs an
 // answer from more of the reachable nodes than before: three voters and then two both need two,
 // whereas four would need three. Without a standby, an odd number of voters gains only if two of
-// them lose their votes: five with two dead tolerate no failure, and three tolerate one.
+// them lose their votes: five with two dead tolerate no failure, and three tolerate one. A
+// leaving voter gains in any case: of three with one dead, it can go only after that demotion.
 std::optional<Configuration> Admission::demote(Instant now, const Replica& replica) const {
   const Configuration& members = replica.latest();
   // A voter that is leaving may have to wait for this, and has little time.
-  const bool is_urgent = std::ranges::any_of(leaving_, [&](const auto& leaver) {
-    const Server* server = members.find(leaver.first);
-    return leaver.second.when == Leaving::kNow && server != nullptr && server->role == Role::kVoter;
-  });
+  const bool is_urgent = has_leaving_voter(members);
   const auto is_dead_voter = [&](const Server& server) {
     return server.role == Role::kVoter && server.id != replica.id() &&
            (stalled_for(now, server.id) >= rules_.demote_after ||
             (is_urgent && stalled(now, server.id)));
   };
   const auto gains_without = [&](const Server& server) {
-    return members.voters() % 2 == 0 ||
+    return members.voters() % 2 == 0 || is_urgent ||
            std::ranges::count_if(members.servers, is_dead_voter) >= 2 ||
            next_voter(now, replica, with_role(members, server.id, Role::kStandby),
                       /*replaces_last_voter=*/false);

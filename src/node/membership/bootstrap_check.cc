@@ -41,9 +41,7 @@ bool BootstrapCheck::on_answer(Instant now, NodeId source, ClusterId cluster,
   const auto target = std::ranges::find(targets_, standing.answer,
                                         [](const auto& entry) { return entry.second.question; });
   if (target == targets_.end() || !other) return true;
-  // A copy is a member of its parent shard.
-  const bool is_foreign = other->is_copy || (!other->shard.empty() && !options_.shard.empty() &&
-                                             other->shard != options_.shard);
+  const bool is_foreign = is_of_other_shard(*other, options_.shard);
   const bool is_member = !is_foreign && standing.phase == Phase::kMember;
   const bool has_files =
       !is_foreign && standing.phase == Phase::kWithdrawn && has_disk(standing.description);

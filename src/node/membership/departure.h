@@ -7,6 +7,7 @@
 #pragma once
 
 #include <algorithm>
+#include <chrono>
 #include <cstdint>
 #include <utility>
 
@@ -53,6 +54,21 @@ class Departure {
   }
   bool may_leave(Instant now) const { return now < may_leave_until_; }
   bool may_stop(Instant now) const { return now < may_stop_until_; }
+
+  // From now on the leader may remove this node, even if no other voter agrees (pair.h).
+  void ask_for_removal() { has_asked_for_removal_ = true; }
+  bool has_asked_for_removal() const { return has_asked_for_removal_; }
+
+  // Call it in each pass of the departure. `sent` changes as a successor's snapshot advances, and
+  // is 0 if there is none.
+  void follow_copy(Instant now, uint64_t sent) {
+    constexpr Duration kExtensionMax = std::chrono::minutes(10);
+    began_at_ = std::min(began_at_, now);
+    if (std::exchange(sent_, sent) == sent || sent == 0) return;
+    extension_ = std::min(now - began_at_, kExtensionMax);
+  }
+  // How much later than --leave-timeout this node gives up.
+  Duration extension() const { return extension_; }
 
   void close() { closed_ = true; }
   // The node has stopped accepting writes.
@@ -107,6 +123,10 @@ class Departure {
   bool was_member_ = false;
   bool expelled_ = false;
   bool has_recovered_ = false;
+  bool has_asked_for_removal_ = false;
+  Instant began_at_ = kNever;
+  uint64_t sent_ = 0;
+  Duration extension_{};
   uint64_t beats_ = 0;  // heartbeats without a leader
   Instant next_announcement_{};
   Instant withdrawn_until_ = kNever;

@@ -64,6 +64,7 @@ MemberDescription own_description(const LocalNode& node, NodeId member) {
   const bool may_want_no_lease = options.no_read_lease || !node.has_own_guard();
   description.no_read_lease = may_want_no_lease && !options.non_voting;
   description.avoid_leading = options.avoid_leading && !options.non_voting;
+  description.may_pair = !options.non_voting && options.disk == nullptr && options.shard.empty();
   // A bootstrap knows only member ids.
   if (node.starts() != 0 && node.has_replica()) {
     description.incarnation = node.incarnation();

@@ -1,6 +1,7 @@
 #include "node/membership/founding.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/check.h"
 #include "base/limits.h"
@@ -35,7 +36,7 @@ Founding::Founding(Self self, Random random, Post post, Log& log)
     : self_(std::move(self)), random_(random), post_(std::move(post)), log_(log) {}
 
 void Founding::start(Instant now) {
-  if (!alone() || !resolved() || check_.is_on()) ask(now);
+  ask(now);
   if (self_.expect == 0) propose_if_all_fresh(now);
 }
 
@@ -67,12 +68,22 @@ void Founding::resume(Instant now, NodeId member, const std::optional<FoundingNo
 void Founding::on_time(Instant now) {
   if (now < next_ask_ || phase_ == Phase::kMember || abandoned_) return;
   ask(now);
-  if (phase_ != Phase::kFresh) {
-    tell_members();
-  } else if (self_.expect != 0 || check_.is_on()) {
-    // Here alone: every address that is known by now was asked, and what came was read.
-    propose_if_all_fresh(now);
+  self_.askers.review(now, self_.is_refused);
+  if (phase_ != Phase::kFresh) return tell_members();
+  // With `expect`, only here: every address that is known by now was asked, and what came was read.
+  propose_if_all_fresh(now);
+  // A joiner is asked too, but soon gets an answer from a member.
+  const bool is_held = now >= self_.askers.listens_until() && !self_.askers.allow_bootstrap(now) &&
+                       may_bootstrap() && may_vote(self_.description) && !has_data_ && is_near() &&
+                       members_seen(now).empty();
+  if (is_held && !std::exchange(has_warned_of_asker_, true)) {
+    log_.warning("this node waits for " + self_.askers.objection());
   }
+}
+
+bool Founding::is_near() const {
+  const auto has_answered = [this](const auto& entry) { return lately(entry.second.answered); };
+  return phase_ != Phase::kFresh || std::ranges::all_of(targets_, has_answered);
 }
 
 void Founding::on_resolved(Instant now, const std::string& name,
@@ -104,7 +115,8 @@ void Founding::ask(Instant now) {
   round_before_ = round_ ? round_ : question_.next();
   round_ = question_.next();
   Standing question = standing(Nonce(), "");
-  const std::set<std::string> addresses = addresses_to_ask();
+  const bool needs_answers = !alone() || !resolved() || check_.is_on();
+  const auto addresses = needs_answers ? addresses_to_ask() : std::set<std::string>();
   std::erase_if(targets_, [&](const auto& entry) { return !addresses.contains(entry.first); });
   for (const std::string& address : addresses) {
     const auto [target, fresh] = targets_.try_emplace(address);
@@ -132,6 +144,8 @@ void Founding::ask(Instant now) {
   // A little chance keeps nodes that were started together from asking in step for ever.
   const auto jitter = random_.below(static_cast<uint64_t>(self_.ask_every.count()) / 4 + 1);
   next_ask_ = now + self_.ask_every + Duration(static_cast<int64_t>(jitter));
+  const Instant listens_until = self_.askers.listens_until();
+  if (now < listens_until) next_ask_ = std::min(next_ask_, listens_until);
 }
 
 Standing Founding::standing(Nonce answer, const std::string& leader) const {
@@ -220,6 +234,7 @@ bool Founding::resolved() const {
 void Founding::propose_if_all_fresh(Instant now) {
   if (phase_ != Phase::kFresh || has_data_ || !may_vote(self_.description)) return;
   if (!may_bootstrap() || !resolved() || unheard(now)) return;
+  if (!self_.askers.allow_bootstrap(now)) return;
   std::optional<consensus::Configuration> members;
   if (self_.expect != 0) {
     members = expected_founders();
@@ -334,7 +349,7 @@ void Founding::on_note(Instant now, NodeId source, const FoundingNote& note) {
     if (!founders || !self_.understands(note.proposal)) return;
     // The cluster that is there, or may be, is to be joined; who proposes does not see it.
     if (!members_seen(now).empty() || unheard(now)) return;
-    if (!check_.objection(now, members).empty()) return;
+    if (!check_.objection(now, members).empty() || !self_.askers.allow_bootstrap(now)) return;
     accept(note.proposal);
   }
   if (note.proposal.cluster != proposal_->cluster) {

@@ -27,6 +27,8 @@
 // A list may lead to two clusters that serve, as after a mishap. Which one is meant nobody here can
 // know, and the other's data may be wrong, or none: neither is joined, and nothing is founded.
 //
+// No node proposes or accepts during its listening time, or while a member asks for it (askers.h).
+//
 // A node with a disk saves each step before it announces it, and resumes the proposal after a
 // restart. A node whose directory has other data neither proposes nor accepts, and answers as one
 // that has withdrawn.
@@ -49,6 +51,7 @@
 #include "base/ids.h"
 #include "base/log.h"
 #include "base/random.h"
+#include "node/membership/askers.h"
 #include "node/membership/bootstrap_check.h"
 #include "node/peer/peer_message.h"
 
@@ -79,6 +82,11 @@ class Founding {
     // Network::may_lead_here(), for `address`.
     std::function<bool()> may_reach_itself = [] { return false; };
     BootstrapCheck::Options check = {};
+    Askers askers = {};
+    // Network::is_refused()
+    std::function<bool(const std::string& address)> is_refused = [](const std::string&) {
+      return false;
+    };
   };
   // To whoever lives at the address; the heading's cluster is none.
   using Post = std::function<void(const std::string& address, PeerMessage message)>;
@@ -119,6 +127,10 @@ class Founding {
 
   // ---- state ----
 
+  Askers& askers() { return self_.askers; }
+  const Askers& askers() const { return self_.askers; }
+  // A bootstrap is under way, or all that it needs have answered.
+  bool is_near() const;
   std::set<std::string> addresses_to_ask() const;
   bool resolved() const;
   Phase phase() const { return phase_; }
@@ -224,6 +236,7 @@ class Founding {
   std::map<std::string, Answer> answers_;  // by address that is advertised
   Instant twin_heard_ = Instant::min();    // another that advertises ours
   Instant next_ask_ = kNever;
+  bool has_warned_of_asker_ = false;
 };
 
 }  // namespace ram::node

@@ -1,11 +1,12 @@
 #include "node/membership/meetings.h"
 
 #include <algorithm>
-#include <chrono>
 #include <cstdint>
 #include <optional>
+#include <utility>
 
 #include "base/limits.h"
+#include "node/membership/askers.h"
 #include "node/membership/description_changes.h"
 #include "node/membership/restart.h"
 #include "node/persistence/persistence.h"
@@ -14,8 +15,7 @@
 namespace ram::node {
 namespace {
 
-constexpr Duration kMeetingProbeInterval = std::chrono::seconds(5);
-constexpr Duration kMeetingLifetime = 3 * kMeetingProbeInterval;
+constexpr Duration kMeetingLifetime = 3 * kQuestionInterval;
 // Tells these questions from those of the bootstrap, which count up from 1.
 constexpr uint64_t kMeetingQuestionBit = uint64_t{1} << 61U;
 
@@ -105,7 +105,7 @@ bool Meetings::admit_claim(Instant now, const std::string& address, ClusterId he
   if (now - claim.unconfirmed_since >= node_.timeouts().no_quorum) meet(now, address, heir);
   if (now >= next_confirmation_) {
     next_confirmation_ = now + node_.timeouts().heartbeat;
-    ask({});
+    ask(known_addresses());
   }
   return false;
 }
@@ -146,37 +146,48 @@ void Meetings::beat(Instant now, FunctionRef<bool(NodeId member)> is_reachable) 
   if (has_leader(now)) surveyors_.clear();
   // Until the raise, the answers also show old members (old_members.h).
   const bool asks_all = node_.awaits_raise();
-  if (!asks_all && (now < next_probe_ || !node_.is_member())) return;
-  next_probe_ = now + kMeetingProbeInterval;
-  std::set<std::string> skipped;
+  std::set<std::string> unheard = known_addresses();
   for (const consensus::Server& server : node_.replica().latest().servers) {
     if ((!asks_all && is_reachable(server.id)) || !node_.peers().needs_link(server)) {
-      skipped.insert(node_.peers().address_of(server.id));
+      unheard.erase(node_.peers().address_of(server.id));
     }
   }
-  ask(skipped);
+  if (asks_all || now >= next_probe_) {
+    next_probe_ = now + kQuestionInterval;
+    unheard_.clear();
+  }
+  std::set<std::string> due = unheard;
+  for (const std::string& asked : std::exchange(unheard_, std::move(unheard))) due.erase(asked);
+  ask(due);
+}
+
+void Meetings::on_link_up(const std::string& address) {
+  if (node_.has_replica() && known_addresses().contains(address)) ask({address});
 }
 
 Nonce Meetings::question() const {
   return Nonce(node_.incarnation().value | kMeetingQuestionBit);
 }
 
-// The question names no cluster, so that every node answers it with its own. An answer shows who
-// is there, even if the address is a DNS name or an alias.
-void Meetings::ask(const std::set<std::string>& except) {
+std::set<std::string> Meetings::known_addresses() const {
   std::set<std::string> addresses = list_.addresses();
   const std::vector<std::string> members = node_.has_replica()
                                                ? node_.peers().addresses_of_members()
                                                : stored_addresses(node_.persistence()->found());
   addresses.insert(members.begin(), members.end());
   addresses.erase(node_.options().address);
+  return addresses;
+}
+
+// The question names no cluster, so that every node answers it with its own. An answer shows who
+// is there, even if the address is a DNS name or an alias.
+void Meetings::ask(const std::set<std::string>& addresses) {
+  if (addresses.empty()) return;
   Standing standing;
   standing.question = question();
   standing.phase = Phase::kMember;
   standing.description = encode_description(own_description(node_, node_.id()));
-  for (const std::string& address : addresses) {
-    if (!except.contains(address)) node_.peers().post_as_stranger(address, standing);
-  }
+  for (const std::string& address : addresses) node_.peers().post_as_stranger(address, standing);
 }
 
 // ---- texts for operators ----
@@ -196,6 +207,13 @@ std::vector<std::string> Meetings::notes(Instant now) const {
     if (now < meeting.until) texts.push_back(note(meeting.address, cluster));
   }
   return texts;
+}
+
+std::string Meetings::describe_any(Instant now) const {
+  for (const auto& [cluster, meeting] : meetings_) {
+    if (now < meeting.until) return describe(meeting.address, cluster);
+  }
+  return {};
 }
 
 std::string Meetings::describe(const std::string& address, ClusterId cluster) const {

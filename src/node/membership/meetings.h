@@ -1,5 +1,9 @@
 // The other clusters that this node meets (docs/internals/identity.md).
 //
+// A node with data asks at each listed or member's address where it hears no member: at once, when
+// a link comes up, and then periodically. That also keeps a fresh node there from bootstrapping
+// (askers.h).
+//
 // A meeting is only reported, with one exception: a node without a quorum joins a cluster that was
 // recovered from its own. Anyone who has a backup can make such a cluster. So the claim counts only
 // if this node reaches that cluster at a listed or member's address, or if the sender has surveyed
@@ -45,9 +49,13 @@ class Meetings {
                  const Standing& standing);
   // With each heartbeat. Requires: a replica.
   void beat(Instant now, FunctionRef<bool(NodeId member)> is_reachable);
+  // Another process may have that address now.
+  void on_link_up(const std::string& address);
 
   // The texts of the note `other-cluster`, one for each cluster.
   std::vector<std::string> notes(Instant now) const;
+  // As describe(), for one of those clusters. Empty: there is none.
+  std::string describe_any(Instant now) const;
   // What is wrong with the node at `address`, without advice.
   std::string describe(const std::string& address, ClusterId cluster) const;
 
@@ -73,7 +81,8 @@ class Meetings {
   bool admit_claim(Instant now, const std::string& address, ClusterId heir, ClusterId ancestor);
   bool is_member_call(const Frame& frame) const;
   Nonce question() const;
-  void ask(const std::set<std::string>& except);
+  std::set<std::string> known_addresses() const;
+  void ask(const std::set<std::string>& addresses);
   void meet(Instant now, const std::string& address, ClusterId cluster);
   std::string note(const std::string& address, ClusterId cluster) const;
 
@@ -82,6 +91,7 @@ class Meetings {
   std::map<ClusterId, Meeting> meetings_;
   std::map<ClusterId, Claim> claims_;
   std::set<std::string> surveyors_;  // their addresses, since this node last had a leader
+  std::set<std::string> unheard_;    // the addresses without a member, at the last heartbeat
   Instant next_probe_ = Instant::min();
   Instant next_confirmation_ = Instant::min();
 };

@@ -79,13 +79,16 @@ void Membership::enter(const machine::Parameters& parameters) {
            [this](const consensus::Server& server) {
              return silence_marks_.since(incarnation_of(server));
            },
-       .log_refusal = [this](const std::string& line) { node_.log().info(line); }});
+       .log_refusal = [this](const std::string& line) { node_.log().info(line); },
+       .is_proved_dead = [this](NodeId voter) { return pair_.is_proved_dead(voter); },
+       .has_voted = [this](const std::string& name) { return pair_.has_voted(name); }});
 }
 
 void Membership::beat(Instant now, FunctionRef<std::string()> waiting_for) {
   if (node_.has_replica()) {
     node_.peers().watch_leader(now, node_.leader_watch().observed_silence(
                                         now, node_.replica(), node_.timeouts().own_pause));
+    pair_.beat(now);
   }
   if (!restart_.is_over()) restart_.beat(now, snapshots_.is_fetching());
   if (!restart_.is_starting() && !node_.options().split_from.empty()) seek_parent(now);
@@ -190,6 +193,8 @@ Founding::Self Membership::founding_self() const {
       .dead_after = node_.timeouts().dead_address,
       .is_running = [this](const std::string& at) { return node_.peers().is_running(at); },
       .is_listening = [this](const std::string& at) { return node_.peers().may_lead_here(at); }};
+  self.askers = node_.options().askers;
+  self.is_refused = [this](const std::string& at) { return node_.peers().is_refused(at); };
   return self;
 }
 
@@ -320,14 +325,44 @@ std::vector<std::string> Membership::where_members_may_be() const {
   return addresses;
 }
 
-void Membership::on_fresh_node(Instant now, const std::string& description) {
+uint64_t Membership::copy_progress() const {
+  if (departure_.begun()) return static_cast<uint64_t>(departure_.extension().count());
+  return snapshots_.pieces_received() + node_.applied().value;
+}
+
+// Sees every question and answer of discovery, also those that another part consumes.
+void Membership::watch_standing(Instant now, const Peer& from, const Heading& heading,
+                                const Standing& standing) {
+  const std::optional<MemberDescription> other = decode_description(standing.description);
+  if (!other || from.id == node_.id()) return;
+  if (node_.has_replica()) {
+    if (standing.phase != Phase::kFresh) return;
+    return on_stranger(now, from, *other, /*is_joining=*/static_cast<bool>(standing.question));
+  }
+  // A node that restarts from its disk names its cluster, and is no member yet.
+  const bool has_data =
+      standing.phase == Phase::kMember || (standing.phase == Phase::kWithdrawn && heading.cluster);
+  if (!has_data || is_of_other_shard(*other, node_.options().shard)) {
+    return founding_.askers().forget(from.address);
+  }
+  if (standing.question) founding_.askers().on_question(now, from.address, other->name);
+  has_met_member_ = has_met_member_ || uncommitted();
+}
+
+void Membership::on_stranger(Instant now, const Peer& from, const MemberDescription& described,
+                             bool is_joining) {
   const consensus::Configuration& members = node_.replica().latest();
+  // A founder that is slow to start may have asked before it accepted.
+  if (members.find(from.id) != nullptr) return;
+  if (is_joining) last_copy_.on_joiner(now, from.id, described);
+  pair_.on_new_process(from, described);
+  // The rest reads every description, and matters only without a leader.
+  if (node_.follows_log(now)) return;
   std::erase_if(restarted_empty_,
                 [&](const auto& entry) { return members.find(entry.first) == nullptr; });
-  const std::optional<MemberDescription> fresh = decode_description(description);
   for (const consensus::Server& server : members.servers) {
     const std::optional<MemberDescription> member = decode_description(server.description);
-    if (fresh && member && (fresh->name == member->name || fresh->address == member->address)) {
+    if (member && (described.name == member->name || described.address == member->address)) {
       restarted_empty_[server.id] = now;
     }
   }
@@ -357,11 +392,6 @@ void Membership::on_message(Instant now, const Peer& from, const Heading& headin
     Standing answer = founding_.standing(standing.question, leader_address);
     if (node_.has_replica() && node_.is_copy()) answer.description = description();
     node_.peers().post(from.address, from.id, answer);
-    // A founder that is slow to start may have asked before it accepted.
-    if (standing.phase == Phase::kFresh && node_.has_replica() &&
-        node_.replica().latest().find(from.id) == nullptr) {
-      on_fresh_node(now, standing.description);
-    }
   }
   if (standing.answer && heading.destination == node_.id()) {
     if (founding_.on_check_answer(now, from.id, heading.cluster, standing)) return;
@@ -386,6 +416,10 @@ void Membership::on_message(Instant now, const Peer& from, const Heading& headin
   if (!node_.has_replica()) return;
   // The sender looks for this copy's own shard, and must not be led to the parent.
   if (node_.is_copy() && !heading.cluster) return;
+  const MemberDescription described =
+      decode_description(request.description).value_or(MemberDescription());
+  // A node that restarts quickly may get a snapshot from the last leader, and is then not fresh.
+  on_stranger(now, from, described, /*is_joining=*/true);
   JoinAnswer answer;
   if (const ClusterId meant = heading.cluster;
       meant && meant != node_.cluster() &&
@@ -394,10 +428,7 @@ void Membership::on_message(Instant now, const Peer& from, const Heading& headin
               "the node at " + node_.options().address + " is of cluster " +
                   text_of(node_.cluster()) + ", not of " + text_of(meant) +
                   ", nor of one that was recovered from it"};
-  } else if (std::string why = why_shard_refuses(
-                 node_.machine(),
-                 decode_description(request.description).value_or(MemberDescription()),
-                 memory_.limit().bytes);
+  } else if (std::string why = why_shard_refuses(node_.machine(), described, memory_.limit().bytes);
              node_.leads() && !why.empty()) {
     answer = {JoinAnswer::Kind::kRefused, "", std::move(why)};
   } else if (node_.leads() && is_adopting(node_)) {

@@ -22,8 +22,10 @@
 #include "node/membership/hand_over.h"
 #include "node/membership/join_list.h"
 #include "node/membership/joining.h"
+#include "node/membership/last_copy.h"
 #include "node/membership/meetings.h"
 #include "node/membership/old_members.h"
+#include "node/membership/pair.h"
 #include "node/membership/removal.h"
 #include "node/membership/restart.h"
 #include "node/membership/shared_options.h"
@@ -58,6 +60,9 @@ class Membership {
   const Restart& restart() const { return restart_; }
   const JoinList& join_list() const { return list_; }
   Meetings& meetings() { return meetings_; }
+  const Meetings& meetings() const { return meetings_; }
+  const Pair& pair() const { return pair_; }
+  const LastCopy& last_copy() const { return last_copy_; }
   const SharedOptions& shared_options() const { return shared_options_; }
   // The reasons copy, wrong-cluster, other-cluster, no-join and same-name, with their texts.
   std::vector<std::pair<HealthCode, std::string>> identity_reasons(Instant now) const;
@@ -69,6 +74,7 @@ class Membership {
       staying_.on_report(frame.heading, *report);
     } else if (const auto* const standing = std::get_if<Standing>(&frame.message)) {
       stop_for_old_member(node_, founding_, address, frame.heading.cluster, *standing);
+      watch_standing(now, {frame.heading.source, address}, frame.heading, *standing);
     }
     if (meetings_.concerns(frame) && !meetings_.admit(now, address, frame)) return true;
     return !restart_.is_over() && restart_.consume(now, address, frame);
@@ -100,6 +106,11 @@ class Membership {
   bool uncommitted() const {
     return restart_.is_over() && founding_.phase() == Phase::kFresh && !snapshots_.is_fetching();
   }
+
+  // A member has answered or asked this node while it was fresh.
+  bool has_met_member() const { return has_met_member_; }
+  // Changes while this node copies the data, or as the last voter waits for another to.
+  uint64_t copy_progress() const;
 
   // ---- with --split-from ----
 
@@ -204,7 +215,11 @@ class Membership {
   void on_join_refusal(Instant now, const std::string& refusal);
   std::string no_join_note(const consensus::Configuration& members) const;
   bool is_outside_own_shard(const std::string& description) const;
-  void on_fresh_node(Instant now, const std::string& description);
+  void watch_standing(Instant now, const Peer& from, const Heading& heading,
+                      const Standing& standing);
+  // `is_joining`: it has asked, and not only answered.
+  void on_stranger(Instant now, const Peer& from, const MemberDescription& described,
+                   bool is_joining);
   // Addresses, not our own, of members of our cluster; and those of the list as well.
   std::vector<std::string> addresses_of_members() const;
   std::vector<std::string> where_members_may_be() const;
@@ -245,9 +260,12 @@ class Membership {
   Founding founding_;
   Joining joining_;
   ParentSearch parent_search_{node_};
+  bool has_met_member_ = false;
   bool has_discarded_ = false;
   bool is_loading_again_ = false;
   Departure departure_;
+  Pair pair_{node_, departure_};
+  LastCopy last_copy_{node_};
   Staying staying_{node_, obstacle_of_};
   std::map<NodeId, Instant> restarted_empty_;  // when the fresh node was last heard, by member
   Restart restart_{node_, founding_, joining_, departure_, list_, meetings_};

@@ -132,6 +132,12 @@ void Membership::manage(Instant now) {
   node_.log().info("changing the members: " + what_changes(now, *next) + "; " +
                    std::to_string(next->servers.size()) + " members after the change, " +
                    std::to_string(next->voters()) + " of them voting");
+  if (demoted && admission_.stalled(now, demoted) && next->voters() == 2 &&
+      admission_.has_leaving_voter(*next)) {
+    node_.log().warning(
+        "the cluster shrinks to one voter, because one is unreachable and another leaves; writes "
+        "may have only one copy until other nodes join");
+  }
   if (!node_.replica().change(now, *next)) node_.log().debug("the change has to wait");
 }
 

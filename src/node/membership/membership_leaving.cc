@@ -173,10 +173,13 @@ void Membership::turn_leaving(Instant now) {
     withdraw(now);
     return;
   }
+  const auto could_take_over = [this](NodeId id) { return last_copy_.could_take_over(id); };
+  departure_.follow_copy(now, node_.leads() ? snapshots_.progress_of(could_take_over) : 0);
   if (node_.leads()) {
     if (someone_stays(now)) {
       begin_hand_over(now, NodeId());
-    } else if (nobody_else_is_there(now) && !departure_.has_recovered() &&
+    } else if (nobody_else_is_there(now) && !last_copy_.waits_for_joiner(now) &&
+               !departure_.has_recovered() &&
                (has_recent_stamp(node_) || departure_.is_overdue(now, node_.timeouts()))) {
       warn_of_stranded_members(node_, admission_, now);
       if (node_.has_disk()) {
@@ -188,12 +191,15 @@ void Membership::turn_leaving(Instant now) {
     }
   } else {
     departure_.close();
+    // A voter of a pair that has asked cannot heal, so it asks only while a leader can hear that.
+    if (node_.follows_log(now) || !is_pair(node_.replica().latest())) departure_.ask_for_removal();
   }
   if (departure_.is_announcement_due(now, node_.timeouts())) announce_leaving(now, how_far_gone());
 }
 
 void Membership::withdraw(Instant now) {
   if (!node_.has_replica()) departure_.end();
+  departure_.ask_for_removal();
   departure_.withdraw(now, node_.timeouts());
   if (departure_.over() || !departure_.is_announcement_due(now, node_.timeouts())) return;
   for (const std::string& address : where_members_may_be()) {
@@ -204,7 +210,8 @@ void Membership::withdraw(Instant now) {
 Leaving Membership::how_far_gone() const {
   if (!departure_.begun()) return Leaving::kNo;
   if (departure_.stays_member()) return Leaving::kSoon;
-  return departure_.closed() && !node_.leads() && is_idle() ? Leaving::kNow : Leaving::kSoon;
+  const bool is_ready = departure_.has_asked_for_removal() && !node_.leads() && is_idle();
+  return is_ready ? Leaving::kNow : Leaving::kSoon;
 }
 
 bool Membership::is_idle() const {
@@ -269,6 +276,7 @@ void Membership::on_message(Instant now, const Peer& from, const Heading& headin
   const bool member = node_.replica().latest().find(from.id) != nullptr;
   if (query.leaving != Leaving::kNo) {
     departure_.on_other_leaving(now);
+    last_copy_.forget(from.id);
     if (member) staying_.on_announcement(now, from.id);
     admission_.leave(now, from.id, query.leaving);
     if (member) {

@@ -127,6 +127,19 @@ void QuorumRecovery::stop() {
                    : Status::unknown_outcome("the node stopped while it saved the recovery"));
 }
 
+void QuorumRecovery::begin_heal(Instant now) {
+  const auto done = [this](const Result<std::string>& result) {
+    const std::string why = result.ok() ? "" : result.status().message();
+    if (std::exchange(heal_refusal_, why) == why || why.empty()) return;
+    node_.log().info("this node does not continue alone yet: " + why);
+  };
+  begin_recovery(now, {.others_are_dead = true,
+                       .delegated_by = {},
+                       .delegation = {},
+                       .done = done,
+                       .is_heal = true});
+}
+
 void QuorumRecovery::begin_recovery(Instant now, Recovery::Request request) {
   recovery_.emplace(Nonce(node_.draw_random() >> 1 | RecoveryQuestion::kWantsReport),
                     std::move(request), now, node_.timeouts());
@@ -188,6 +201,9 @@ std::vector<std::string> QuorumRecovery::known_addresses() const {
 void QuorumRecovery::beat(Instant now) {
   if (recovery_) {
     ask_survivors();
+  } else if (node_.no_quorum(now) && membership_.pair().may_heal()) {
+    // By now the leases of non-voting members have ended.
+    begin_heal(now);
   } else if (is_cluster_lost(node_, membership_, now) && now >= next_greeting_) {
     // A question that belongs to no survey. A member that does not know this node will now ask it.
     next_greeting_ = now + node_.timeouts().recovery_greeting_interval;
@@ -229,6 +245,10 @@ void QuorumRecovery::turn(Instant now) {
     end_recovery(Status::invalid("a leader is there again; nothing needs recovering"));
     return;
   }
+  const bool is_heal = recovery_->request().is_heal;
+  if (is_heal && !membership_.pair().may_heal()) {
+    return end_recovery(Status::invalid("the other voter is no longer proved dead"));
+  }
   if (has_data_only_on_disk(node_)) {
     return end_recovery(Status::invalid(
         "this node is receiving a snapshot from another survivor; run `ram recover` again"));
@@ -250,6 +270,7 @@ void QuorumRecovery::turn(Instant now) {
       recovery_->delegate(verdict.best, self);
       return ask_survivors();
     case Kind::kContinue:
+      if (is_heal) return continue_alone(now, self);
       if (Status early = check_time_for_unknown_survivors(node_, *recovery_, now); !early.ok()) {
         return end_recovery(std::move(early));
       }
@@ -268,10 +289,19 @@ void QuorumRecovery::continue_alone(Instant now, const Recovery::Self& self) {
   others_.leave_behind(node_.cluster(), node_.machine().revision(), node_.id(),
                        is_of_clone_ ? consensus::Configuration() : self.members, node_.peers(),
                        survivors);
-  found_anew_(now);
+  const bool is_heal = recovery_->request().is_heal;
+  found_anew_(now, /*has_every_write=*/is_heal);
   // A controller may have ordered the stop already, and send its signal a moment later.
   const bool is_controlled = node_.options().stay_max > Duration::zero() && !node_.has_disk();
   if (self.leaving || is_controlled) membership_.on_recovery();
+  if (is_heal) {
+    report_ =
+        "the other voter has restarted empty; this node has every acknowledged write, and "
+        "continues as cluster " +
+        text_of(node_.cluster()) + " at revision " +
+        std::to_string(node_.machine().revision().value);
+    return report_recovery();
+  }
   const std::string missing = recovery_->missing(self);
   report_ = "recovered: cluster " + text_of(node_.cluster()) + " of one node goes on from " +
             text_of(node_.machine().parameters().ancestors.front()) + ", from revision " +

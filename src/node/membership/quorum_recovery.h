@@ -20,7 +20,7 @@ namespace ram::node {
 class QuorumRecovery {
  public:
   // Turns this node's data into a new cluster of one.
-  using FoundAnew = std::function<void(Instant now)>;
+  using FoundAnew = std::function<void(Instant now, bool has_every_write)>;
 
   // The references outlive this object.
   QuorumRecovery(LocalNode& node, Membership& membership, FoundAnew found_anew)
@@ -56,6 +56,7 @@ class QuorumRecovery {
   Rejections rejections() const;
   void recover_without_data(Instant now, Recovery::Request request);
   void recover_clone(Instant now, Recovery::Request request);
+  void begin_heal(Instant now);
   void begin_recovery(Instant now, Recovery::Request request);
   void end_recovery(Result<std::string> result);
   void ask_survivors();
@@ -71,6 +72,7 @@ class QuorumRecovery {
   bool is_of_clone_ = false;          // that recovery
   std::string report_;                // of a recovery that waits for the disk
   Instant next_greeting_{};
+  std::string heal_refusal_;  // the last that was logged
   OtherClusters others_;
 };
 

@@ -126,6 +126,13 @@ Recovery::Verdict Recovery::decide(Instant now, const Self& self) const {
                            " is starting from its data directory, and may have more data; run "
                            "`ram recover` again when it has started");
   }
+  if (request_.is_heal) {
+    // A heal never delegates, because the further entries of another node were never acknowledged.
+    for (const auto& [id, survivor] : survivors_) {
+      if (survivor.report.answer.recovering) return already_recovering(name_of(id, self));
+    }
+    return decide_as_best(self);
+  }
   if (request_.delegated_by) {
     // A request that was delayed in the network may be about an earlier outage.
     const auto asker = survivors_.find(request_.delegated_by);

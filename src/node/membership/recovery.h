@@ -37,6 +37,7 @@ class Recovery {
     NodeId delegated_by;  // none: the operator asked this node
     Nonce delegation;     // the nonce of that node's attempt
     Done done;
+    bool is_heal = false;  // nobody has asked: this node is what remains of a pair (pair.h)
   };
 
   // This node, at the time of the decision.

@@ -20,6 +20,7 @@ constexpr std::string_view kNonVotingMark = "+non-voting";
 constexpr std::string_view kDiskMark = "+disk";
 constexpr std::string_view kPendingMark = "+pending";
 constexpr std::string_view kOwnLimitMark = "+own.", kNewLimitMark = "+new.";
+constexpr std::string_view kPairMark = "+p";
 constexpr std::string_view kNoLeaseMark = "+r";
 constexpr std::string_view kAvoidsLeadingMark = "+a";
 constexpr char kShardSeparator = '\x1d';
@@ -50,6 +51,7 @@ bool take_suffix(std::string_view suffix, std::string& text) {
 
 std::string version_text(const MemberDescription& description) {
   std::string text = description.version;
+  if (description.may_pair) text += kPairMark;
   if (description.no_read_lease && !description.non_voting) text += kNoLeaseMark;
   if (description.avoid_leading && !description.non_voting) text += kAvoidsLeadingMark;
   const size_t limit_mark_at = text.size();
@@ -166,6 +168,7 @@ std::optional<MemberDescription> decode_description(std::string_view bytes) {
   description.unapplied_limit = unapplied.value_or(0);
   description.avoid_leading = take_suffix(kAvoidsLeadingMark, description.version);
   description.no_read_lease = take_suffix(kNoLeaseMark, description.version);
+  description.may_pair = take_suffix(kPairMark, description.version);
   description.incarnation = incarnation;
   description.starts = starts;
   description.shard = std::move(shard);
@@ -194,6 +197,10 @@ size_t memory_limit_in(std::string_view description) {
                     bytes);
   }
   return bytes;
+}
+
+bool is_of_other_shard(const MemberDescription& other, std::string_view shard) {
+  return other.is_copy || (!other.shard.empty() && !shard.empty() && other.shard != shard);
 }
 
 bool has_disk(std::string_view description) {

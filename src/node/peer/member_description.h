@@ -48,6 +48,8 @@ struct MemberDescription {
   // Not encoded for a non-voting node, whose text has no room for them.
   bool no_read_lease = false;  // that option, or no guard but one kernel
   bool avoid_leading = false;
+  // It may vote, has neither a disk nor a shard, and follows the rules of membership/pair.h.
+  bool may_pair = false;
 
   bool operator==(const MemberDescription&) const = default;
 };
@@ -65,6 +67,10 @@ bool describes_copy(std::string_view description);
 
 // The `memory_bytes_max` of a valid description. It allocates nothing.
 size_t memory_limit_in(std::string_view description);
+
+// Whether a node of `shard`, which is empty without --shard, has nothing to do with `other`. A copy
+// is a member of its parent shard.
+bool is_of_other_shard(const MemberDescription& other, std::string_view shard);
 
 bool has_disk(std::string_view description);
 bool takes_no_lease(std::string_view description);

@@ -119,6 +119,9 @@ class Peers {
   std::string rejection(const std::string& address) const { return network_.rejection(address); }
   bool may_lead_here(const std::string& address) const { return network_.may_lead_here(address); }
   bool is_running(const std::string& address) const { return network_.is_running(address); }
+  std::string reached_at(const std::string& address, NodeId incarnation) const {
+    return network_.reached_at(address, incarnation);
+  }
   std::string clone_host() const { return network_.clone_host(); }
   bool heard_directly(Instant now, NodeId member) const;
 

@@ -17,7 +17,7 @@
 
 namespace ram::node {
 
-// NodeStatus::clock_guard. For an unguarded node it includes the cure.
+// NodeStatus::clock_guard. For an unguarded node it says how to provide a guard.
 std::string describe_guard(const LocalNode& node, const lease::PauseWitness& witness);
 
 class ClockReport {

@@ -87,7 +87,7 @@ Reporter::Absences Reporter::absences(Instant now) const {
   found.silent = silent.line();
   found.empty = empty.line();
   found.is_majority_running = living_voters >= members.majority();
-  found.is_majority_gone = possible_voters < members.majority();
+  found.is_majority_gone = possible_voters < members.majority() && !membership_.pair().may_heal();
   return found;
 }
 
@@ -108,6 +108,10 @@ std::string Reporter::why_no_quorum(Instant now) const {
   const auto installs = [&](const consensus::Server& server) {
     return obstacle_of(now, server) == Obstacle::kSnapshot;
   };
+  if (membership_.pair().may_heal()) {
+    return "the other voter has restarted empty; this node has every acknowledged write, and is "
+           "about to continue by itself";
+  }
   const Absences absent = absences(now);
   if (const std::string why = availability_.why_no_leader(now, installs); !why.empty()) {
     // This node's list of voters may be outdated, so a rejected node can still be the cause.
@@ -121,6 +125,9 @@ std::string Reporter::why_no_quorum(Instant now) const {
   if (!absent.empty.empty()) {
     line += "; " + absent.empty + " restarted empty" +
             (absent.is_majority_gone ? ", so waiting cannot help" : "");
+  }
+  if (const std::string other = membership_.meetings().describe_any(now); !other.empty()) {
+    line += "; " + other;
   }
   if (!absent.running.empty()) {
     line += "; " + absent.running.advice() +
@@ -158,6 +165,7 @@ std::string Reporter::advice_for_empty_voters(Instant now) const {
            "--leave-timeout; otherwise the cluster stops until a voter is back";
   }
   if (!node_.has_replica() || !node_.no_quorum(now)) return {};
+  if (membership_.pair().may_heal()) return "wait, because this node is about to continue alone";
   const Absences absent = absences(now);
   if (!absent.is_majority_gone || node_.has_disk()) return {};
   return absent.empty + " restarted empty, so waiting cannot help; " +
@@ -169,7 +177,7 @@ std::string Reporter::advice_for_empty_voters(Instant now) const {
 // The loss of the quorum is logged once, but a restart of the others or a stop comes later.
 void Reporter::log_last_copy(Instant now) {
   std::string state;
-  if (node_.is_member() && node_.no_quorum(now)) {
+  if (node_.is_member() && node_.no_quorum(now) && !membership_.pair().may_heal()) {
     const Absences absent = absences(now);
     if (absent.is_majority_gone || membership_.departure().begun()) {
       state = absent.empty + warning_of_last_copy(absent);

@@ -100,6 +100,14 @@ NodeStatus Reporter::status(Instant now, bool is_called_as_shard) const {
                                        : warning + "; then see docs/operating/recover.md"});
     }
   }
+  if (node_.is_member() && node_.no_quorum(now) && !node_.has_disk()) {
+    if (const Absences absent = absences(now); absent.is_majority_gone) {
+      found.push_back({HealthCode::kRestartedEmpty,
+                       absent.empty + " restarted empty, so waiting cannot help",
+                       "`ram recover` continues with the data of the survivors, which may lack the "
+                       "last writes (docs/operating/recover.md)"});
+    }
+  }
   if (node_.options().server_status && node_.has_replica()) add_server_notes(now, status, found);
   judge(status, found, rejecting_voters(), advice_for_empty_voters(now));
   // No command at the living members raises the limit of a dead one. An eviction needs a quorum.
@@ -269,7 +277,8 @@ std::string Reporter::why_not_gone(Instant now) const {
   const std::string& voters = membership_.staying().waiting_for();
   if (!voters.empty()) return voters;
   if (node_.no_quorum(now) && node_.is_member()) return "a leader: " + why_no_quorum(now);
-  if (membership_.departure().has_recovered() && node_.replica().latest().servers.size() == 1) {
+  if (node_.replica().latest().servers.size() == 1 &&
+      (membership_.departure().has_recovered() || !node_.has_disk())) {
     const std::string warning = warning_of_last_copy({});
     return "another node to join and take the data" + (warning.empty() ? "" : "; " + warning);
   }

@@ -60,6 +60,7 @@ constexpr HealthCodeRow kHealthCodes[] = {
     {HealthCode::kImportMode, "import-mode", Health::kOk},
     {HealthCode::kMigrationStalled, "migration-stalled", Health::kOk},
     {HealthCode::kManyMembers, "many-members", Health::kOk},
+    {HealthCode::kRestartedEmpty, "restarted-empty", Health::kOk},
 };
 
 const HealthCodeRow* health_row(HealthCode code) {

@@ -8,11 +8,13 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
 #include <string>
 
+#include "base/function_ref.h"
 #include "node/local_node.h"
 #include "node/snapshots/backpressure.h"
 #include "node/snapshots/remains.h"
@@ -62,6 +64,7 @@ class SnapshotTransfer {
   bool is_fetching() const { return fetch_.under_way(); }
   std::string describe_fetch() const { return fetch_.describe(); }
   size_t arriving_bytes() const { return fetch_.held_bytes(); }
+  uint64_t pieces_received() const { return pieces_received_; }  // of all snapshots
   // When a live node was last sending this member a snapshot.
   Instant last_served_at() const { return served_at_; }
   // In each pass. While `must_wait`, each request for more pieces is delayed.
@@ -79,6 +82,8 @@ class SnapshotTransfer {
 
   // In each pass. True: there is more to do at once.
   bool give_out_states();
+  // Changes as the snapshots for the receivers that `counts` advance. 0: there are none.
+  uint64_t progress_of(FunctionRef<bool(NodeId receiver)> counts) const;
   bool may_send_snapshots(Instant now) const;
   // With each heartbeat.
   void keep_sending(Instant now);
@@ -125,6 +130,7 @@ class SnapshotTransfer {
   SnapshotFetch fetch_;
   std::optional<Alternative> alternative_;  // only beside a fetch
   Instant served_at_{};
+  uint64_t pieces_received_ = 0;
   Backpressure backpressure_;
 };
 

@@ -52,7 +52,7 @@ struct TrackingState {
   struct Late {
     std::shared_ptr<Invalidation> what;
     uint64_t behind;
-    bool was_sent = false;  // ahead of its time, by Tracking::send_before_write()
+    bool was_sent = false;  // early, by Tracking::send_before_write()
   };
   std::deque<Late> late;
   uint64_t last_block = 0;      // the number of its last pipelined MULTI block with tracked reads
