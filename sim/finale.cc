@@ -4,6 +4,7 @@
 #include <optional>
 #include <set>
 
+#include "node/membership/pair.h"
 #include "node/peer/member_description.h"
 #include "sim/checkers/false_alarms.h"
 #include "sim/checkers/votes.h"
@@ -50,6 +51,9 @@ bool Finale::is_mixed() const {
 // A durable cluster promotes a node without a disk only from two voters to three.
 bool Finale::has_enough_voters(const consensus::Configuration& members, size_t wanted) const {
   if (members.voters() == wanted) return true;
+  // The second of two nodes gets its vote back if it had one.
+  if (places_.size() == 2 && swarm_.parameters.voters_max > 1 && node::is_pair(members))
+    return true;
   if (members.voters() == 2 || members.voters() > wanted) return false;
   size_t with_disk = 0;
   for (const consensus::Server& server : members.servers) {
