@@ -52,12 +52,12 @@ struct TableOptions {
 
 class RAM_EXPORT Node {
  public:
-  // Starts a member and its thread. It joins or bootstraps its cluster in the background
-  // (wait_until_ok), but a cluster of one serves when this returns.
+  // Starts a member and its thread. It joins or bootstraps its cluster afterwards (wait_until_ok).
   //
-  // Blocks while a node that may bootstrap listens for a cluster that expects a member at its
-  // address: for 1.5 s, on loopback for 300 ms, and with port 0 not at all. If one does, this node
-  // bootstraps no empty cluster in its place, and NodeStatus::waiting_for says what to do.
+  // A node that may bootstrap first listens for members of a cluster that had this address: for
+  // 1.5 s, on loopback for 300 ms, and with port 0 not at all. This call blocks meanwhile, and up
+  // to 2 s more for a bootstrap that follows. If a member asks, the node bootstraps no empty
+  // cluster in its place, and NodeStatus::waiting_for says what to do.
   //
   // Errors: kInvalid, an option is out of range or the data directory is unusable; kUnavailable,
   // the address is taken or not ours, or the process may start no more threads.
@@ -70,9 +70,9 @@ class RAM_EXPORT Node {
   // Leaves the cluster and stops, so that nobody waits for this node: leadership is handed over,
   // the writes under way end, and it is a member no more. Calls that come meanwhile are answered,
   // but for writes, which are refused towards the end. The last voter waits only for a node that is
-  // joining, and the timeout starts anew as long as that one's snapshot advances, up to 10 min.
+  // joining, and its timeout starts anew whenever that one's copy advances, for up to 10 min.
   //
-  // Blocks, for at most NodeOptions::leave_timeout; then, as with no majority to let it go, it
+  // Otherwise it blocks for at most leave_timeout; then, as with no majority to let it go, it
   // stops all the same: kUnavailable, and the others notice by its silence. Calls under way end:
   // kUnknownOutcome where a write was sent, else kUnavailable. Calls after it fail with
   // kUnavailable. From a callback: kInvalid, and nothing happens.

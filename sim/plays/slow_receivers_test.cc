@@ -190,10 +190,11 @@ TEST(Obstacles, ANewLeaderKnowsTheReceiverToo) {
   Place& second = c.follower(1);
   c.begin_transfer(receiver);
   ASSERT_EQ(c.operate(first, node::AdminKind::kTransfer, second.name()), "");
-  EXPECT_THAT(c.ask_to_leave(first), HasSubstr("is receiving a snapshot"));
+  EXPECT_THAT(c.ask_to_leave(first), HasSubstr("is receiving a snapshot"))
+      << "the leave is allowed";
 }
 
-TEST(Obstacles, OfFiveVotersOneMayLeaveBesideAReceiverButNotBesideADeadVoterToo) {
+TEST(Obstacles, OfFiveVotersOneMayLeaveBesideAReceiverAndADeadVoter) {
   Cluster c(tight(Script::swarm(5)));
   Place& dead = c.follower(1);
   Place& leaver = c.follower(2);
@@ -204,7 +205,7 @@ TEST(Obstacles, OfFiveVotersOneMayLeaveBesideAReceiverButNotBesideADeadVoterToo)
   EXPECT_EQ(c.ask_to_leave(leaver), "");
   dead.crash();
   c.pass(3s);
-  EXPECT_THAT(c.ask_to_leave(leaver), HasSubstr("would lose its quorum")) << "the leave is allowed";
+  EXPECT_EQ(c.ask_to_leave(leaver), "") << "the dead voter can lose its vote first";
 }
 
 TEST(Obstacles, AnEvictionThatNeedsTheReceiverIsRefusedAndTheDeadVoterCanReturn) {

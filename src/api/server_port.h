@@ -251,7 +251,7 @@ RAM_EXPORT void wait_while_listening(const Node& node);
 // What a supervisor needs to tell a slow start or stop from one that is stuck.
 struct CopyProgress {
   bool has_met_member = false;  // while this node had no data
-  // Changes while this node copies the data, or as the last voter waits for another to.
+  // Changes as this node's copy of the data advances; while it leaves, as a successor's does.
   uint64_t steps = 0;
 };
 // Blocks until the node's thread answers. Errors: as Node::status().

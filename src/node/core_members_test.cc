@@ -55,7 +55,7 @@ TEST_F(NodeCoreMembers, WritesUnderWayEndBeforeTheNodeGoes) {
 
 // The leader has not missed the dead one: taken out then, the one that leaves would cost the
 // majority.
-TEST_F(NodeCoreMembers, WhoLeavesRightAfterADeathIsKeptUntilTheDeadOneIsReplaced) {
+TEST_F(NodeCoreMembers, WhoLeavesRightAfterADeathIsKeptUntilTheDeadOneHasLostItsVote) {
   const size_t leader = village.leader(), dead = (leader + 1) % 3, leaver = (leader + 2) % 3;
   ASSERT_TRUE(village.write_and_wait(leader, "k", "before"));
   village.kill(dead);
@@ -64,16 +64,14 @@ TEST_F(NodeCoreMembers, WhoLeavesRightAfterADeathIsKeptUntilTheDeadOneIsReplaced
       [&] { return static_cast<bool>(village.core(leader).membership().removing()); }));
   EXPECT_EQ(village.core(leader).membership().removing(), village.id(leaver));
   Duration slowest{};
-  for (const Instant begun = village.now(); village.now() - begun < 500ms;) {
+  for (const Instant begun = village.now(); village.lives(leaver);) {
     const Instant asked = village.now();
+    ASSERT_LT(asked - begun, 2s) << "the leaver is kept for ever";
     ASSERT_TRUE(village.write_and_wait(leader, "k", "meanwhile"));
     slowest = std::max(slowest, village.now() - asked);
-    ASSERT_EQ(status(leader).members, 3u);
   }
   EXPECT_LT(slowest, 80ms) << "the lease of the dead one is waited for, nothing else";
-  EXPECT_TRUE(village.lives(leaver));
-  village.start(dead);
-  ASSERT_TRUE(village.until([&] { return !village.lives(leaver); }));
+  EXPECT_EQ(status(leader).voters, 1u);
   EXPECT_EQ(village.read(leader, "k"), "meanwhile");
   ASSERT_TRUE(village.write_and_wait(leader, "k", "after"));
 }
@@ -86,8 +84,8 @@ TEST_F(NodeCoreMembers, WhoseQuestionIsUnansweredCountsNotAmongThoseWhoRemain) {
       [&] { return static_cast<bool>(village.core(leader).membership().removing()); }));
   ASSERT_EQ(village.core(leader).membership().removing(), village.id(leaver));
   village.kill(dead);
-  village.run(500ms);
-  EXPECT_EQ(status(leader).members, 3u);
+  ASSERT_TRUE(village.until([&] { return status(leader).voters < 3; }));
+  EXPECT_EQ(status(leader).members, 3u) << "the dead one loses its vote before the other goes";
   ASSERT_TRUE(village.write_and_wait(leader, "k", "v"));
 }
 

@@ -279,7 +279,7 @@ Status Runtime::listen() {
   // No cluster can expect a member at a port that the kernel has just picked.
   if (listen->port != 0) {
     const bool is_local = listen->is_loopback() && advertised.is_loopback();
-    listens_until_ = loop_->now() + (is_local ? kListeningTimeOnLoopback : kListeningTime);
+    listening_time_ = is_local ? kListeningTimeOnLoopback : kListeningTime;
     const bool resumes = data_ && !data_->stored_name().empty();
     calls_wait_for_listening_ = !resumes && !waits_for_join_list() && !options_.non_voting &&
                                 !options_.no_bootstrap && shard_.split_from.empty();
@@ -407,7 +407,7 @@ void Runtime::make_core() {
   const size_t memory_limit =
       core_ ? core_->memory().own_limit(slot_.current()) : initial_memory_limit(options_);
   Remains remains;
-  Askers askers(listens_until_);
+  Askers askers = listening_time_ == Duration() ? Askers() : Askers(loop_->now() + listening_time_);
   if (core_) {
     askers = core_->membership().founding().askers();
     // The owners' keys belong to the previous incarnation, whose keys the other nodes release.
@@ -744,10 +744,10 @@ void Runtime::feed(Instant now, Call& call) {
                 std::move(write.flushed_by));
 }
 
-bool Runtime::is_listening(Instant now) const {
+bool Runtime::is_listening() const {
   const Founding& founding = core_->membership().founding();
   if (founding.phase() == Phase::kFresh && core_->membership().has_met_member()) return false;
-  return now < listens_until_ || founding.is_near();
+  return founding.askers().is_listening() || founding.is_near();
 }
 
 void Runtime::turn_ok_waits(Instant now) {
@@ -755,7 +755,7 @@ void Runtime::turn_ok_waits(Instant now) {
   const NodeStatus status = this->status(now);
   std::vector<OkWait> waits = std::exchange(ok_waits_, {});
   for (OkWait& wait : waits) {
-    if (status.state == NodeState::kOk || (wait.ends_with_listening && !is_listening(now))) {
+    if (status.state == NodeState::kOk || (wait.ends_with_listening && !is_listening())) {
       wait.done(Status());
     } else if (now >= wait.deadline) {
       const std::string why = status.waiting_for.empty() ? "" : "; " + status.waiting_for;
@@ -973,7 +973,8 @@ void Runtime::when_ok(Instant deadline, FenceDone done) {
 void Runtime::when_listened(FenceDone done) {
   if (!calls_wait_for_listening_) return done(Status());
   push(input(std::move(done), [this](Instant, FenceDone then) {
-    ok_waits_.push_back({listens_until_ + kBootstrapPatience, std::move(then), true});
+    const Instant end = core_->membership().founding().askers().listens_until();
+    ok_waits_.push_back({end + kBootstrapPatience, std::move(then), /*ends_with_listening=*/true});
   }));
 }
 

@@ -143,8 +143,8 @@ class Runtime {
   // Completes with OK once the node's state is kOk. At the deadline, it fails with kUnavailable and
   // says what the node is waiting for.
   void when_ok(Instant deadline, FenceDone done);
-  // Completes once this node serves, or will not by a bootstrap that waited only for its listening
-  // time (node/membership/askers.h).
+  // Completes once this node serves, or has met a member. Otherwise it completes after the
+  // listening time (node/membership/askers.h), and up to 2 s later if a bootstrap is then near.
   void when_listened(FenceDone done);
   void operate(AdminKind kind, std::string_view name, Instant deadline, FenceDone done);
   void recover(bool others_are_dead, std::function<void(Result<std::string>)> done);
@@ -236,7 +236,7 @@ class Runtime {
   bool are_clocks_due(Instant now) const;
   Instant look_at_clocks();
   void feed(Instant now, Call& call);
-  bool is_listening(Instant now) const;
+  bool is_listening() const;
   // When a departure is given up; kNever: there is none.
   Instant leave_deadline() const;
   void turn_ok_waits(Instant now);
@@ -278,7 +278,7 @@ class Runtime {
   std::string name_;
   std::string address_;
   std::string client_address_;  // advertised to other nodes; empty: none
-  Instant listens_until_ = Instant::min();
+  Duration listening_time_{};
   bool calls_wait_for_listening_ = false;
   SizedThread thread_;
   std::once_flag stopped_;

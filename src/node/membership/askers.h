@@ -29,9 +29,14 @@ inline constexpr Duration kQuestionInterval = std::chrono::seconds(5);
 class Askers {
  public:
   Askers() = default;
-  explicit Askers(Instant listens_until) : listens_until_(listens_until) {}
+  explicit Askers(Instant listens_until)
+      : listens_until_(listens_until), next_look_(Instant::min()) {}
 
   Instant listens_until() const { return listens_until_; }
+  // When on_time() is due. kNever: the listening time is over.
+  Instant next_look() const { return next_look_; }
+  // Leaves this node's own pauses out of the listening time. True: that time has just ended.
+  bool on_time(Instant now);
 
   // The node `name` at `address` has data, and has asked.
   void on_question(Instant now, const std::string& address, std::string name);
@@ -40,9 +45,10 @@ class Askers {
   // Forgets those that have stopped asking, and those at whose address nothing listens.
   void review(Instant now, FunctionRef<bool(const std::string& address)> is_refused);
 
-  bool allow_bootstrap(Instant now) const { return now >= listens_until_ && askers_.empty(); }
-  // Names an asker and the ways out, after "waiting: ". Empty: there is none.
-  std::string objection() const;
+  bool is_listening() const { return next_look_ != kNever; }
+  bool allow_bootstrap() const { return !is_listening() && askers_.empty(); }
+  // Names an asker and the ways out, for the node at `own_address`. Empty: there is none.
+  std::string objection(const std::string& own_address) const;
 
  private:
   struct Asker {
@@ -51,6 +57,7 @@ class Askers {
   };
 
   Instant listens_until_ = Instant::min();
+  Instant next_look_ = kNever;
   std::map<std::string, Asker> askers_;  // by address
 };
 

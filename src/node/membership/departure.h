@@ -67,6 +67,7 @@ class Departure {
     if (std::exchange(sent_, sent) == sent || sent == 0) return;
     extension_ = std::min(now - began_at_, kExtensionMax);
   }
+  Instant began_at() const { return began_at_; }  // the first of those passes
   // How much later than --leave-timeout this node gives up.
   Duration extension() const { return extension_; }
 

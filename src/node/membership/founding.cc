@@ -66,6 +66,7 @@ void Founding::resume(Instant now, NodeId member, const std::optional<FoundingNo
 }
 
 void Founding::on_time(Instant now) {
+  if (self_.askers.on_time(now) && next_ask_ != kNever) next_ask_ = now;
   if (now < next_ask_ || phase_ == Phase::kMember || abandoned_) return;
   ask(now);
   self_.askers.review(now, self_.is_refused);
@@ -73,11 +74,11 @@ void Founding::on_time(Instant now) {
   // With `expect`, only here: every address that is known by now was asked, and what came was read.
   propose_if_all_fresh(now);
   // A joiner is asked too, but soon gets an answer from a member.
-  const bool is_held = now >= self_.askers.listens_until() && !self_.askers.allow_bootstrap(now) &&
+  const bool is_held = !self_.askers.is_listening() && !self_.askers.allow_bootstrap() &&
                        may_bootstrap() && may_vote(self_.description) && !has_data_ && is_near() &&
                        members_seen(now).empty();
   if (is_held && !std::exchange(has_warned_of_asker_, true)) {
-    log_.warning("this node waits for " + self_.askers.objection());
+    log_.warning("this node waits for " + self_.askers.objection(self_.address));
   }
 }
 
@@ -144,8 +145,6 @@ void Founding::ask(Instant now) {
   // A little chance keeps nodes that were started together from asking in step for ever.
   const auto jitter = random_.below(static_cast<uint64_t>(self_.ask_every.count()) / 4 + 1);
   next_ask_ = now + self_.ask_every + Duration(static_cast<int64_t>(jitter));
-  const Instant listens_until = self_.askers.listens_until();
-  if (now < listens_until) next_ask_ = std::min(next_ask_, listens_until);
 }
 
 Standing Founding::standing(Nonce answer, const std::string& leader) const {
@@ -234,7 +233,7 @@ bool Founding::resolved() const {
 void Founding::propose_if_all_fresh(Instant now) {
   if (phase_ != Phase::kFresh || has_data_ || !may_vote(self_.description)) return;
   if (!may_bootstrap() || !resolved() || unheard(now)) return;
-  if (!self_.askers.allow_bootstrap(now)) return;
+  if (!self_.askers.allow_bootstrap()) return;
   std::optional<consensus::Configuration> members;
   if (self_.expect != 0) {
     members = expected_founders();
@@ -349,7 +348,7 @@ void Founding::on_note(Instant now, NodeId source, const FoundingNote& note) {
     if (!founders || !self_.understands(note.proposal)) return;
     // The cluster that is there, or may be, is to be joined; who proposes does not see it.
     if (!members_seen(now).empty() || unheard(now)) return;
-    if (!check_.objection(now, members).empty() || !self_.askers.allow_bootstrap(now)) return;
+    if (!check_.objection(now, members).empty() || !self_.askers.allow_bootstrap()) return;
     accept(note.proposal);
   }
   if (note.proposal.cluster != proposal_->cluster) {

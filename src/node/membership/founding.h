@@ -40,6 +40,7 @@
 // Messages go out through `Post`; time comes in. One thread.
 #pragma once
 
+#include <algorithm>
 #include <functional>
 #include <map>
 #include <optional>
@@ -95,7 +96,7 @@ class Founding {
 
   void start(Instant now);
   void on_time(Instant now);
-  Instant next_deadline() const { return next_ask_; }
+  Instant next_deadline() const { return std::min(next_ask_, self_.askers.next_look()); }
 
   // `name`, of the list, stands for these addresses: several, or one, which may be itself. No
   // answer is none, and leaves the one before.

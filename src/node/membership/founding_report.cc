@@ -165,7 +165,7 @@ std::string Founding::waiting_for(Instant now) const {
       if (server.id != self_.id && !answers_.contains(address)) silent.push_back(address);
     }
     if (!silent.empty()) return "no answer from " + as_line(silent);
-    const std::string asked = self_.askers.objection();
+    const std::string asked = self_.askers.objection(self_.address);
     return asked.empty() ? "the other nodes to accept the bootstrap" : asked;
   }
   if (std::string two = two_clusters(now); !two.empty()) return two;
@@ -196,7 +196,7 @@ std::string Founding::waiting_for(Instant now) const {
     return "the node at " + address +
            ", whose data directory is not empty; `ram status` there says what it needs";
   }
-  if (std::string asked = self_.askers.objection(); !asked.empty()) return asked;
+  if (std::string asked = self_.askers.objection(self_.address); !asked.empty()) return asked;
   if (const std::string lists = differing(); !lists.empty()) return lists;
   std::vector<std::string> unknown;
   for (const std::string& name : self_.names) {
@@ -204,7 +204,7 @@ std::string Founding::waiting_for(Instant now) const {
   }
   if (!unknown.empty()) return "no answer from " + as_line(unknown);
   if (std::string awaited = check_.objection(now, {}); !awaited.empty()) return awaited;
-  if (now < self_.askers.listens_until() && is_near() && members_seen(now).empty()) {
+  if (self_.askers.is_listening() && is_near() && members_seen(now).empty()) {
     return "the end of its listening time, in case a cluster expects a member at this address";
   }
   if (self_.expect != 0) return expected_missing();

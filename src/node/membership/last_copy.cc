@@ -10,7 +10,7 @@
 namespace ram::node {
 
 void LastCopy::on_joiner(Instant now, NodeId id, const MemberDescription& described) {
-  if (described.non_voting || described.is_copy) return;
+  if (described.non_voting) return;
   if (!joiners_.contains(id)) forget_silent_joiners(now);
   if (joiners_.size() < kPeerLinksMax || joiners_.contains(id)) {
     joiners_[id] = {described.name, now};

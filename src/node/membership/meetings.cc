@@ -73,6 +73,11 @@ bool Meetings::admit(Instant now, const std::string& address, Frame& frame) {
   }
   if (const auto* standing = std::get_if<Standing>(&frame.message);
       standing != nullptr && standing->answer == question()) {
+    if (standing->phase != Phase::kFresh) {
+      fresh_.erase(address);
+    } else if (fresh_.size() < kMembersMax || fresh_.contains(address)) {
+      fresh_[address] = now;
+    }
     if (!is_heir(cluster) || has_leader(now)) {
       on_answer(now, address, cluster, *standing);
       return false;
@@ -146,12 +151,15 @@ void Meetings::beat(Instant now, FunctionRef<bool(NodeId member)> is_reachable) 
   if (has_leader(now)) surveyors_.clear();
   // Until the raise, the answers also show old members (old_members.h).
   const bool asks_all = node_.awaits_raise();
+  std::erase_if(fresh_, [&](const auto& one) { return now - one.second >= kMeetingLifetime; });
   std::set<std::string> unheard = known_addresses();
   for (const consensus::Server& server : node_.replica().latest().servers) {
     if ((!asks_all && is_reachable(server.id)) || !node_.peers().needs_link(server)) {
       unheard.erase(node_.peers().address_of(server.id));
     }
   }
+  // A link that an alias has shared is dialled again only when it is used.
+  for (const std::string& address : unheard) node_.peers().connect(address, Lane::kControl);
   if (asks_all || now >= next_probe_) {
     next_probe_ = now + kQuestionInterval;
     unheard_.clear();
@@ -162,7 +170,12 @@ void Meetings::beat(Instant now, FunctionRef<bool(NodeId member)> is_reachable) 
 }
 
 void Meetings::on_link_up(const std::string& address) {
-  if (node_.has_replica() && known_addresses().contains(address)) ask({address});
+  if (!node_.has_replica()) return;
+  const auto is_left_to_voters = [&](const consensus::Server& server) {
+    return !node_.peers().needs_link(server) && node_.peers().address_of(server.id) == address;
+  };
+  if (std::ranges::any_of(node_.replica().latest().servers, is_left_to_voters)) return;
+  if (known_addresses().contains(address)) ask({address});
 }
 
 Nonce Meetings::question() const {
@@ -175,6 +188,7 @@ std::set<std::string> Meetings::known_addresses() const {
                                                ? node_.peers().addresses_of_members()
                                                : stored_addresses(node_.persistence()->found());
   addresses.insert(members.begin(), members.end());
+  for (const auto& [address, answered] : fresh_) addresses.insert(address);
   addresses.erase(node_.options().address);
   return addresses;
 }

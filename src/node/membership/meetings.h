@@ -92,6 +92,8 @@ class Meetings {
   std::map<ClusterId, Claim> claims_;
   std::set<std::string> surveyors_;  // their addresses, since this node last had a leader
   std::set<std::string> unheard_;    // the addresses without a member, at the last heartbeat
+  // Where a fresh node has answered, and when. It is still asked if its member is removed.
+  std::map<std::string, Instant> fresh_;
   Instant next_probe_ = Instant::min();
   Instant next_confirmation_ = Instant::min();
 };

@@ -93,6 +93,12 @@ void Membership::beat(Instant now, FunctionRef<std::string()> waiting_for) {
   if (!restart_.is_over()) restart_.beat(now, snapshots_.is_fetching());
   if (!restart_.is_starting() && !node_.options().split_from.empty()) seek_parent(now);
   if (!restart_.is_starting() && !restart_.is_survivor()) seek_membership(now);
+  if (!has_met_member_ && uncommitted()) {
+    // A node that rejects this one's secret may be a member too.
+    has_met_member_ = std::ranges::any_of(list_.addresses(), [this](const std::string& address) {
+      return !node_.peers().rejection(address).empty();
+    });
+  }
   if (!node_.has_replica() && joining_.is_wait_log_due(now, node_.timeouts()))
     node_.log().info("waiting: " + waiting_for());
   if (node_.has_replica() && node_.replica().committed().servers.size() > 1) {
@@ -354,7 +360,8 @@ void Membership::on_stranger(Instant now, const Peer& from, const MemberDescript
   const consensus::Configuration& members = node_.replica().latest();
   // A founder that is slow to start may have asked before it accepted.
   if (members.find(from.id) != nullptr) return;
-  if (is_joining) last_copy_.on_joiner(now, from.id, described);
+  if (is_joining && !is_of_other_shard(described, node_.options().shard))
+    last_copy_.on_joiner(now, from.id, described);
   pair_.on_new_process(from, described);
   // The rest reads every description, and matters only without a leader.
   if (node_.follows_log(now)) return;

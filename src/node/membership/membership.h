@@ -107,9 +107,10 @@ class Membership {
     return restart_.is_over() && founding_.phase() == Phase::kFresh && !snapshots_.is_fetching();
   }
 
-  // A member has answered or asked this node while it was fresh.
+  // A member has answered, asked or rejected this node while it was fresh.
   bool has_met_member() const { return has_met_member_; }
-  // Changes while this node copies the data, or as the last voter waits for another to.
+  // Only its changes have a meaning: this node's copy of the data has advanced. While this node
+  // leaves, it is a successor's copy.
   uint64_t copy_progress() const;
 
   // ---- with --split-from ----

@@ -126,9 +126,12 @@ void Membership::manage(Instant now) {
   if (next && !leases_allow(now, node_, *next)) next.reset();
   const NodeId losing = removed ? removed : demoted;
   RAM_CHECK(losing != node_.id());  // a leader hands over first
-  if (!next || !losing) removal_.drop();
+  // A change that the other voter of a pair can no longer commit would prevent the heal.
+  const bool needs_answers = losing || (next && is_pair(node_.replica().latest()));
+  if (!next || !needs_answers) removal_.drop();
   if (!next) return;
-  if (losing && !removal_.has_remaining_quorum(node_.context(now), losing, *next, rounds_)) return;
+  if (needs_answers && !removal_.has_remaining_quorum(node_.context(now), losing, *next, rounds_))
+    return;
   node_.log().info("changing the members: " + what_changes(now, *next) + "; " +
                    std::to_string(next->servers.size()) + " members after the change, " +
                    std::to_string(next->voters()) + " of them voting");

@@ -174,7 +174,8 @@ void Membership::turn_leaving(Instant now) {
     return;
   }
   const auto could_take_over = [this](NodeId id) { return last_copy_.could_take_over(id); };
-  departure_.follow_copy(now, node_.leads() ? snapshots_.progress_of(could_take_over) : 0);
+  departure_.follow_copy(
+      now, node_.leads() ? snapshots_.backpressure().progress_of(could_take_over) : 0);
   if (node_.leads()) {
     if (someone_stays(now)) {
       begin_hand_over(now, NodeId());
@@ -191,8 +192,10 @@ void Membership::turn_leaving(Instant now) {
     }
   } else {
     departure_.close();
-    // A voter of a pair that has asked cannot heal, so it asks only while a leader can hear that.
-    if (node_.follows_log(now) || !is_pair(node_.replica().latest())) departure_.ask_for_removal();
+    // A voter of a pair that has asked cannot heal, so it first makes sure that its leader lives.
+    const bool has_leader =
+        node_.follows_log(now) && now - node_.silence(now) > departure_.began_at();
+    if (has_leader || !is_pair(node_.replica().latest())) departure_.ask_for_removal();
   }
   if (departure_.is_announcement_due(now, node_.timeouts())) announce_leaving(now, how_far_gone());
 }

@@ -39,22 +39,27 @@ void Pair::beat(Instant now) {
   std::erase_if(voter_names_, [&](const auto& entry) {
     return now - entry.second > node_.options().evict_after;
   });
-  for (const consensus::Server& server : node_.replica().latest().servers) {
-    if (server.role != consensus::Role::kVoter) continue;
-    voter_names_[described_name(server.description)] = now;
+  const consensus::Configuration& members = node_.replica().latest();
+  std::erase_if(reached_at_,
+                [&](const auto& entry) { return members.find(entry.first) == nullptr; });
+  for (const consensus::Server& server : members.servers) {
+    if (server.role == consensus::Role::kVoter) {
+      voter_names_[described_name(server.description)] = now;
+    } else if (members.voters() > 2) {
+      continue;  // it is at least two changes away from being in a pair
+    }
+    std::string at = node_.peers().reached_at(node_.peers().address_of(server.id), server.id);
+    if (at.empty()) continue;
+    reached_at_[server.id] = std::move(at);
+    if (server.id == proved_dead_) proved_dead_ = {};
   }
-  const consensus::Server* const other = other_voter();
-  if (other == nullptr) return;
-  if (other->id != other_.id) other_ = {other->id, described_name(other->description)};
-  std::string at = node_.peers().reached_at(node_.peers().address_of(other->id), other->id);
-  if (at.empty()) return;
-  other_.reached_at = std::move(at);
-  other_.is_dead = false;
 }
 
 void Pair::on_new_process(const Peer& from, const MemberDescription& described) {
-  const std::string& before = other_.reached_at;
-  if (before.empty() || other_.is_dead || described.name != other_.name) return;
+  const consensus::Server* const other = other_voter();
+  if (other == nullptr || is_proved_dead(other->id) || !reached_at_.contains(other->id)) return;
+  if (described.name != described_name(other->description)) return;
+  const std::string& before = reached_at_.at(other->id);
   Peers& peers = node_.peers();
   const std::string at = peers.reached_at(described.address, from.id);
   if (at.empty() || ip_address_in(at) != ip_address_in(before)) return;
@@ -62,7 +67,7 @@ void Pair::on_new_process(const Peer& from, const MemberDescription& described) 
     peers.connect(before, Lane::kControl);
     if (!peers.is_refused(before) && peers.reached_at(before, from.id).empty()) return;
   }
-  other_.is_dead = true;
+  proved_dead_ = other->id;
 }
 
 bool Pair::may_heal() const {

@@ -34,7 +34,7 @@ class Pair {
   // `from` is no member, and has just said that it is `described`.
   void on_new_process(const Peer& from, const MemberDescription& described);
 
-  bool is_proved_dead(NodeId voter) const { return voter == other_.id && other_.is_dead; }
+  bool is_proved_dead(NodeId voter) const { return voter == proved_dead_; }
   // Whether this node has every acknowledged write, and no other node can go on without it.
   // Requires: a replica.
   bool may_heal() const;
@@ -42,19 +42,15 @@ class Pair {
   bool has_voted(const std::string& name) const { return voter_names_.contains(name); }
 
  private:
-  struct OtherVoter {
-    NodeId id = {};  // none: this node is in no pair
-    std::string name = {};
-    std::string reached_at = {};  // IP:PORT; empty: nowhere yet
-    bool is_dead = false;
-  };
-
   // Null unless this node is a voter of a pair.
   const consensus::Server* other_voter() const;
 
   LocalNode& node_;
   const Departure& departure_;
-  OtherVoter other_;
+  // The IP:PORT at which each member was last reached. A member may crash in the moment in which it
+  // becomes the other voter, so all are followed.
+  std::map<NodeId, std::string> reached_at_;
+  NodeId proved_dead_;
   std::map<std::string, Instant> voter_names_;  // when each last had a vote
 };
 

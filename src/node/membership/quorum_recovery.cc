@@ -131,7 +131,7 @@ void QuorumRecovery::begin_heal(Instant now) {
   const auto done = [this](const Result<std::string>& result) {
     const std::string why = result.ok() ? "" : result.status().message();
     if (std::exchange(heal_refusal_, why) == why || why.empty()) return;
-    node_.log().info("this node does not continue alone yet: " + why);
+    node_.log().info("this node will try again to continue alone; its survey was refused: " + why);
   };
   begin_recovery(now, {.others_are_dead = true,
                        .delegated_by = {},

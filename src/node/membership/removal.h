@@ -23,8 +23,8 @@ class Removal {
  public:
   // The member that is being removed, or none.
   NodeId member() const { return decided_ ? decided_->member : NodeId(); }
-  // `member` is to be removed, and `rest` remains. Returns true, and resets this object, once the
-  // change may be made.
+  // `member` is to be removed, and `rest` remains; none: another change leads to `rest`. Returns
+  // true, and resets this object, once the change may be made.
   bool has_remaining_quorum(const Context& context, NodeId member,
                             const consensus::Configuration& rest, FenceRounds& rounds) {
     if (!decided_ || decided_->member != member ||

@@ -125,6 +125,11 @@ std::string Reporter::why_no_quorum(Instant now) const {
   if (!absent.empty.empty()) {
     line += "; " + absent.empty + " restarted empty" +
             (absent.is_majority_gone ? ", so waiting cannot help" : "");
+    if (is_pair(node_.replica().latest())) {
+      line +=
+          " (a pair heals itself only if a voter restarts under its name and IP address, and "
+          "no change of members was under way)";
+    }
   }
   if (const std::string other = membership_.meetings().describe_any(now); !other.empty()) {
     line += "; " + other;

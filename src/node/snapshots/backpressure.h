@@ -42,6 +42,9 @@ class Backpressure {
   // Records the progress of a transfer. Returns null if it may continue. Otherwise returns the
   // reason why the receiver would need another snapshot after this one.
   const char* reason_to_abort(const Context& context, NodeId source, const TransferReport& report);
+  uint64_t progress_of(FunctionRef<bool(NodeId receiver)> counts) const {
+    return claims_.progress_of(counts);
+  }
   // Releases the claim of `receiver` on the log.
   void end(NodeId receiver) { claims_.end(receiver); }
   // Once in each pass.

@@ -98,6 +98,14 @@ void LogClaims::on_state_in_hand(Instant now, NodeId receiver, LogIndex index) {
   claim.said = now;
 }
 
+uint64_t LogClaims::progress_of(FunctionRef<bool(NodeId receiver)> counts) const {
+  uint64_t progress = 0;
+  for (const auto& [key, claim] : claims_) {
+    if (counts(key.receiver)) progress += claim.done;
+  }
+  return progress;
+}
+
 void LogClaims::end(NodeId receiver) {
   std::erase_if(claims_, [&](const auto& entry) { return entry.first.receiver == receiver; });
 }

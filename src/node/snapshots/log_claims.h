@@ -68,6 +68,10 @@ class LogClaims {
   // A joiner says that it has the state of `index` in hand.
   void on_state_in_hand(Instant now, NodeId receiver, LogIndex index);
 
+  // Changes as the snapshots of the receivers that `counts` advance, whoever sends them. 0: none
+  // has begun to arrive.
+  uint64_t progress_of(FunctionRef<bool(NodeId receiver)> counts) const;
+
   // `receiver` needs nothing any more.
   void end(NodeId receiver);
 

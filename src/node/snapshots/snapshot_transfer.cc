@@ -163,14 +163,6 @@ std::string SnapshotTransfer::next_source(Instant now) {
 // A leader may remove a leaving node at any moment, and can send the snapshot itself. Without a
 // leader, the leaving node is not removed and may be the only one with the data. It must then send
 // snapshots, because the nodes that wait for one cannot vote until they have it.
-uint64_t SnapshotTransfer::progress_of(FunctionRef<bool(NodeId receiver)> counts) const {
-  uint64_t progress = 0;
-  for (const StateSource::Standing& transfer : source_.standings()) {
-    if (counts(transfer.receiver)) progress += 1 + transfer.done;
-  }
-  return progress;
-}
-
 bool SnapshotTransfer::may_send_snapshots(Instant now) const {
   return !members_.is_about_to_exit() || node_.silence(now) >= node_.timeouts().silence;
 }

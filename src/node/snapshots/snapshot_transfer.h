@@ -14,7 +14,6 @@
 #include <optional>
 #include <string>
 
-#include "base/function_ref.h"
 #include "node/local_node.h"
 #include "node/snapshots/backpressure.h"
 #include "node/snapshots/remains.h"
@@ -82,8 +81,6 @@ class SnapshotTransfer {
 
   // In each pass. True: there is more to do at once.
   bool give_out_states();
-  // Changes as the snapshots for the receivers that `counts` advance. 0: there are none.
-  uint64_t progress_of(FunctionRef<bool(NodeId receiver)> counts) const;
   bool may_send_snapshots(Instant now) const;
   // With each heartbeat.
   void keep_sending(Instant now);
