@@ -115,7 +115,11 @@ std::string Reporter::why_no_quorum(Instant now) const {
   const Absences absent = absences(now);
   if (const std::string why = availability_.why_no_leader(now, installs); !why.empty()) {
     // This node's list of voters may be outdated, so a rejected node can still be the cause.
-    return absent.running.empty() ? why : why + "; " + absent.running.advice() + "; do that first";
+    if (!absent.running.empty()) return why + "; " + absent.running.advice() + "; do that first";
+    if (absent.silent.empty() && absent.empty.empty()) return why;
+    return why + (absent.silent.empty() ? "" : "; no answer from " + absent.silent) +
+           (absent.empty.empty() ? "" : "; " + absent.empty + " restarted empty") +
+           "; this node's list of voters may be outdated, so also run `ram status` at the others";
   }
   const size_t voters = node_.replica().latest().voters();
   std::string line =
