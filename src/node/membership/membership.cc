@@ -365,6 +365,8 @@ void Membership::on_stranger(Instant now, const Peer& from, const MemberDescript
   pair_.on_new_process(from, described);
   // The rest reads every description, and matters only without a leader.
   if (node_.follows_log(now)) return;
+  // Without a link to the new process, it is not known yet whether a pair will heal.
+  if (is_pair(members) && node_.peers().reached_at(described.address, from.id).empty()) return;
   std::erase_if(restarted_empty_,
                 [&](const auto& entry) { return members.find(entry.first) == nullptr; });
   for (const consensus::Server& server : members.servers) {

@@ -53,6 +53,11 @@ void Pair::beat(Instant now) {
     reached_at_[server.id] = std::move(at);
     if (server.id == proved_dead_) proved_dead_ = {};
   }
+  // The proof may need to know whether the old port refuses connections.
+  const consensus::Server* const other = node_.no_quorum(now) ? other_voter() : nullptr;
+  if (other != nullptr && reached_at_.contains(other->id)) {
+    node_.peers().connect(reached_at_.at(other->id), Lane::kControl);
+  }
 }
 
 void Pair::on_new_process(const Peer& from, const MemberDescription& described) {
