@@ -28,6 +28,10 @@ ram_layer(NAME sim
           fleet/fleet_run.cc fleet/orchestrator.cc fleet/pod_locks.cc fleet/service.cc
           checkers/raise.cc raise/old_member.cc raise/raise_clients.cc raise/raise_run.cc
           raise/stored_cluster.cc
+          small/bootstrap_checker.cc small/datasets.cc small/discovery.cc small/links.cc
+          small/pair_checker.cc small/procedures.cc small/setup.cc small/site.cc
+          small/small_run.cc small/stop_checker.cc small/supervisor.cc small/troubles.cc
+          small/wait_checker.cc
   DEPENDS node disk consensus machine store changes channels owners base)
 # mutate.py changes this file. Outside the batches, it leaves them to the compiler cache.
 target_sources(ram_sim PRIVATE mistakes.cc)

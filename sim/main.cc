@@ -13,6 +13,7 @@
 #include "sim/raise/raise_run.h"
 #include "sim/run.h"
 #include "sim/runner.h"
+#include "sim/small/small_run.h"
 
 namespace ram::sim {
 namespace {
@@ -22,14 +23,15 @@ constexpr const char* kHelp =
                [--collections] [--delay-stable] [--disks] [--shards] [--twice]
                [--single-tries] [--operator] [--small-rooms] [--visits]
                [--distant] [--controller] [--wrong-secret] [--fleet]
-               [--frozen-clocks] [--machines] [--raise] [--no-trace | --frames]
+               [--frozen-clocks] [--machines] [--raise] [--small]
+               [--no-trace | --frames]
            replays one run, with its trace; --frames: with every frame, too
        ram-sim --from S --count N [--nodes N] [--seconds T] [--mistake NAME]
                [--collections] [--delay-stable] [--disks] [--shards] [--twice]
                [--single-tries] [--operator] [--jobs J] [--budget SECONDS]
                [--small-rooms] [--visits] [--distant] [--controller]
                [--wrong-secret] [--fleet] [--frozen-clocks] [--raise]
-               [--machines] [--stop-at-first]
+               [--machines] [--small] [--stop-at-first]
            makes many runs, and prints the line that replays each that fails
        ram-sim --replay-file FILE [--jobs J]
            makes the runs that the lines of FILE name
@@ -53,6 +55,10 @@ constexpr const char* kHelp =
   --fleet         a service embeds ram in its pods, beside three servers or none:
                   deploys, scaling, crash loops, jobs, CPU quotas and partitions.
                   --nodes counts the pods, 3 to 64; --disks is for the servers
+  --small         supervisors start, restart and replace 1 to 5 memory-only nodes,
+                  beside crashes, freezes, partitions and namesakes; no operator
+                  helps. 50 runs or more fail if they lack a heal, a blocked
+                  bootstrap, a shrink, or a last copy that waited
   --raise         starts the nodes from data directories of level 3 or 4, which
                   must rise to level 5; some members are dead or run an old release
   --small-rooms   gives nodes unequal rooms, in which most must drop their data to
@@ -153,6 +159,10 @@ std::string parse(const std::vector<std::string>& words, Arguments& arguments) {
       options.fleet = true;
       continue;
     }
+    if (flag == "--small") {
+      options.small = true;
+      continue;
+    }
     if (flag == "--raise") {
       options.raise = true;
       continue;
@@ -220,6 +230,7 @@ std::string parse(const std::vector<std::string>& words, Arguments& arguments) {
       return flag + " is unknown";
     }
   }
+  if (options.small) return small::check_options(options);
   if (options.machines &&
       (options.has_operator || options.fleet || options.raise || options.frozen_clocks)) {
     return "--machines excludes --fleet, --raise, --frozen-clocks and all operators";
@@ -255,6 +266,7 @@ int replay(const Arguments& arguments) {
 
 // What these runs should have met, and have not; or null.
 const char* missing_from(const RunOptions& options, const RunCounters& sum) {
+  if (options.small) return small::missing_from(sum);
   if (options.visits && sum.visits == 0) return "no node was visited";
   const uint64_t paused_holders = sum.paused_holders_on_one_kernel + sum.paused_holders_with_device;
   // A few seeds may have only steady machines, or no leases.

@@ -76,7 +76,7 @@ Place::~Place() = default;
 void Place::start() {
   if (!is_enabled_) return;
   ++processes_;
-  network_.bind(number(), address());
+  if (!own_network_) network_.bind(number(), address());
   join_ = life_ == 0 ? setup_.join : setup_.rejoin;
   former_ = {};
   level_ = next_level_;
@@ -92,6 +92,11 @@ void Place::replace() {
   live();
 }
 
+void Place::reincarnate() {
+  end_incarnation();
+  live();
+}
+
 void Place::live() {
   ++life_;
   uint64_t drawn = random_.next() >> 1;
@@ -103,7 +108,9 @@ void Place::live() {
   machine_->add_process(number(), [this] { run_backlog(); });
   process_->gate.set_hash_bits(swarm_.gate_hash_bits);
   process_->gate.witness().attach(machine_->devices());
-  process_->transport = std::make_unique<SimTransport>(network_, setup_.number, process_->id);
+  process_->transport = own_network_
+                            ? own_network_->attach(process_->id)
+                            : std::make_unique<SimTransport>(network_, setup_.number, process_->id);
   process_->owners =
       std::make_shared<owners::Owners>([this] { return clock().now(); }, [this] { end_owners(); });
   node::CoreOptions options{.id = process_->id,
@@ -232,6 +239,11 @@ void Place::revoke() {
                                 .source = id(),
                                 .destination = server.id,
                                 .destination_incarnation = peer->incarnation};
+    if (own_network_) {
+      own_network_->send_crash_notice(peer->address,
+                                      node::encode_frame(heading, node::CrashNotice{token()}));
+      continue;
+    }
     world_.after(handshake,
                  [this, heading, to = peer->address, notice = node::CrashNotice{token()}] {
                    network_.send(number(), heading.source, to, Lane::kControl,
@@ -287,7 +299,7 @@ void Place::end_incarnation() {
   dying_(*this);
   revoke();
   process_->owners->close();
-  network_.on_crash(setup_.number);
+  if (!own_network_) network_.on_crash(setup_.number);
   process_.reset();
   backlog_.clear();
   loop_backlog_.clear();

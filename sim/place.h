@@ -47,6 +47,11 @@ class Place {
   };
   using Input = std::function<void(node::NodeCore& core, Instant now)>;
   using Listener = std::function<void(Place& place)>;
+  // Replaces the SimNetwork.
+  struct OwnNetwork {
+    std::function<std::unique_ptr<node::Network>(NodeId incarnation)> attach;
+    std::function<void(const std::string& address, node::Pieces notice)> send_crash_notice;
+  };
 
   // `turned` hears of each pass that ended, `dying` of each process that is about to go.
   Place(World& world, SimNetwork& network, const Swarm& swarm, Setup setup, Listener turned,
@@ -67,6 +72,8 @@ class Place {
   // Has the last word on the options of each incarnation. Null: none.
   using Configure = std::function<void(node::CoreOptions& options)>;
   void set_options(Configure configure) { configure_ = std::move(configure); }
+  // Requires: no process has run here.
+  void set_network(OwnNetwork network) { own_network_ = std::move(network); }
   // While its service is disabled, start() does nothing. A running process is not affected.
   void set_enabled(bool enabled) { is_enabled_ = enabled; }
   // An unattended process that exits without an I/O error fails the run, unless this was called.
@@ -95,6 +102,8 @@ class Place {
   void upgrade() { next_level_ = kLevelOfThis; }
   // At once, and the new one is told of all members that this one knew, as operators would.
   void replace();
+  // The same process continues with a new core, as in Runtime::adopt_join_list().
+  void reincarnate();
 
   bool lives() const { return process_ != nullptr; }
   bool is_enabled() const { return is_enabled_; }
@@ -180,7 +189,7 @@ class Place {
     std::shared_ptr<changes::Watches> watches =
         std::make_shared<changes::Watches>(size_t{64} << 10);
     std::shared_ptr<owners::Owners> owners;
-    std::unique_ptr<SimTransport> transport;
+    std::unique_ptr<node::Network> transport;
     std::unique_ptr<node::NodeCore> core;
   };
 
@@ -228,6 +237,7 @@ class Place {
   bool is_enabled_ = true;
   bool may_fail_ = false;
   Configure configure_;
+  std::optional<OwnNetwork> own_network_;
   Status exit_status_;
 
   std::unique_ptr<Process> process_;

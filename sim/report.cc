@@ -23,6 +23,7 @@ std::string replay_line(const RunOptions& options, const std::string& mistake) {
   if (options.disks) line += " --disks";
   if (options.shards) line += " --shards";
   if (options.fleet) line += " --fleet";
+  if (options.small) line += " --small";
   if (options.raise) line += " --raise";
   if (options.wrong_secret) {
     line += " --wrong-secret";
@@ -105,6 +106,17 @@ std::string describe(const RunCounters& c) {
     text << "fleets " << c.fleets << " (" << c.large_fleets << " of 60 nodes or more, "
          << c.full_fleets << " with all places taken), deploys " << c.deploys << ", scalings "
          << c.scalings << ", jobs " << c.jobs << "\n";
+  }
+  if (c.small_runs != 0) {
+    text << "bootstraps " << c.bootstraps << " (" << c.blocked_bootstraps
+         << " more were blocked), judged stops " << c.judged_stops << " (" << c.shrinks
+         << " shrank the cluster, " << c.last_copies_kept << " waited with the last copy), "
+         << "second votes " << c.second_votes << ", namesakes " << c.namesakes
+         << ", named obstacles " << c.named_obstacles << "\nheals " << c.heals
+         << "; pairs that served again " << c.pairs_served << ", after "
+         << (c.pairs_served == 0 ? 0 : c.pair_ms / c.pairs_served) << " ms on average; by second:";
+    for (const uint64_t count : c.pairs_by_second) text << " " << count;
+    text << "\n";
   }
   if (c.raises != 0) {
     text << "raises of stored data " << c.raises << " (" << c.raise_faults

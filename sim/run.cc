@@ -28,6 +28,7 @@
 #include "sim/place.h"
 #include "sim/raise/raise_run.h"
 #include "sim/shards/shard_run.h"
+#include "sim/small/small_run.h"
 #include "sim/sim_transport.h"
 #include "sim/stage.h"
 #include "sim/swarm.h"
@@ -426,6 +427,7 @@ void count_basics(const World& world, Stage& stage, const History& history, cons
 
 RunResult run(const RunOptions& options) {
   if (options.raise) return run_raise(options);
+  if (options.small) return small::run_small(options);
   if (options.fleet) return run_fleet(options);
   if (options.has_operator) return run_with_operator(options);
   return options.shards ? run_shards(options) : Run(options).go();

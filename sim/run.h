@@ -37,6 +37,7 @@ struct RunOptions {
   bool fleet = false;           // a service embeds ram; `nodes` is the number of its pods
   bool machines = false;        // nodes share machines of all kinds, which are paused as a whole
   bool raise = false;           // the nodes start from directories of level 3 or 4
+  bool small = false;           // supervisors run 1 to 5 memory-only nodes, without an operator
 };
 
 // Plain numbers, so that they can be sent from one process to another, and added up.
@@ -63,6 +64,10 @@ struct RunCounters {
   uint64_t shards_emptied = 0, shard_repairs = 0;
   uint64_t mistakes = 0, advice_steps = 0, survival_tests = 0;
   uint64_t fleets = 0, large_fleets = 0, full_fleets = 0, deploys = 0, scalings = 0, jobs = 0;
+  uint64_t small_runs = 0, bootstraps = 0, blocked_bootstraps = 0, judged_stops = 0, shrinks = 0;
+  uint64_t last_copies_kept = 0, second_votes = 0, namesakes = 0, named_obstacles = 0;
+  // `pair_ms` sums the times from when a pair met the conditions of a heal until it served.
+  uint64_t heals = 0, pairs_served = 0, pair_ms = 0, pairs_by_second[10] = {};
   uint64_t raises = 0, raise_faults = 0, stops_for_old_members = 0;
   uint64_t machine_pauses = 0, moves = 0, moves_with_disk = 0, settled_holders = 0;
   // Nodes whose clocks stood still in such a pause.
