@@ -75,6 +75,10 @@ class Links::Socket final : public node::Network {
     const Link* const link = find(address);
     return link != nullptr && link->is_refused;
   }
+  std::string reached_at(const std::string& address, NodeId incarnation) const override {
+    const Link* const link = find(address);
+    return link != nullptr && link->peer && link->peer == incarnation ? link->endpoint : "";
+  }
   void locate(const std::string& address, NodeId incarnation) override {
     if (Link* const link = find(address)) link->located = incarnation;
   }

@@ -47,13 +47,12 @@ bool Procedures::settle() {
     return std::ranges::none_of(supervisor_.units(),
                                 [](const Unit* unit) { return unit->process == nullptr; });
   };
-  // A node says `ok` for a moment after it has lost its quorum.
-  const Duration needed = settling_time(site_);
   const auto is_settled = [&] {
-    return all_run() &&
-           (site_.calm_for() >= needed || (site_.calm_for() >= seconds(3) && all_serve()));
+    // A node says `ok` for a moment after it has lost its quorum.
+    if (!all_run() || site_.calm_for() < seconds(3)) return false;
+    return all_serve() || site_.calm_for() >= settling_time(site_);
   };
-  if (!site_.wait_until(is_settled, needed + std::chrono::minutes(11), milliseconds(250))) {
+  if (!site_.wait_until(is_settled, std::chrono::minutes(11), milliseconds(250))) {
     site_.world().fail("the nodes never come to rest");
   }
   if (site_.world().failed()) return false;

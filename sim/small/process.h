@@ -29,7 +29,8 @@ struct Launch {
 
 struct Process {
   Process(Launch launch, Place& own, WorldTime now)
-      : options(std::move(launch)), place(own), started(now), incarnated(now) {}
+      : options(std::move(launch)), place(own), started(now), incarnated(now),
+ askers(own.clock().now() + node::kListeningTime) {}
 
   size_t number() const { return place.number(); }
   // "name at IP:port"
@@ -55,6 +56,8 @@ struct Process {
     return !has_exited &&
            (!place.lives() || place.core().membership().founding().phase() == node::Phase::kFresh);
   }
+  // By how much it outlasts its --leave-timeout.
+  Duration extension() const { return place.core().membership().departure().extension(); }
   bool serves() const { return place.lives() && place.status().state == NodeState::kOk; }
 
   Launch options;  // discovery changes the join list
@@ -65,6 +68,7 @@ struct Process {
   WorldTime incarnated;
   std::optional<WorldTime> stopped;  // when it got SIGTERM
   bool has_exited = false;
+  node::Askers askers;  // for its next incarnation
 };
 
 using Processes = std::vector<Process*>;

@@ -88,6 +88,7 @@ Process& Site::start(Launch launch) {
 
 void Site::configure(Process& process, node::CoreOptions& options) const {
   options.join = process.options.join;
+  options.askers = process.askers;
   options.non_voting = process.options.non_voting;
   if (process.options.lacks_memory) options.memory_bytes_max = kTooLittleMemory;
   // As Runtime::waits_for_join_list().
@@ -142,6 +143,7 @@ void Site::on_ending(Process& process) {
   if (!process.place.exit_status().ok()) {
     world_.fail(process.label() + " fails: " + process.place.exit_status().message());
   }
+  process.askers = process.place.core().membership().founding().askers();
   process.has_exited |= process.stopped.has_value();
   if (process.has_exited) {
     std::erase(living_, &process);
@@ -206,7 +208,7 @@ void Site::tick() {
     if (process->stopped) {
       const WorldTime since =
           leaving_since_.try_emplace(process->number(), world_.now()).first->second;
-      if (world_.now() < since + kLeaveTimeout) continue;
+      if (world_.now() < since + kLeaveTimeout + process->extension()) continue;
       world_.line(process->label(), " exits at its --leave-timeout");
       process->place.crash();
     } else if (has_new_list_.contains(process->number()) && membership.uncommitted()) {

@@ -75,7 +75,8 @@ bool Supervisor::is_ready(const Process& process) const {
   if (!process.runs() || !process.place.lives()) return false;
   if (process.serves()) return true;
   if (!site_.setup().is_systemd || site_.setup().finding == Finding::kDiscovery) return false;
-  return !process.options.join.empty() || site_.world().now() >= process.started + kReadyPatience;
+  return site_.world().now() >= process.started + kReadyPatience &&
+         !process.place.core().membership().has_met_member();
 }
 
 Process& Supervisor::start_namesake(Unit& unit, bool on_same_host) {
@@ -98,7 +99,9 @@ Process& Supervisor::start_namesake(Unit& unit, bool on_same_host) {
 void Supervisor::on_tick() {
   for (Process* const process : Processes(site_.living())) {
     if (!process->stopped || !process->place.lives()) continue;
-    if (site_.world().now() >= *process->stopped + site_.setup().grace_period) site_.kill(*process);
+    const Setup& setup = site_.setup();
+    const Duration grace = setup.grace_period + (setup.is_systemd ? process->extension() : Duration());
+    if (site_.world().now() >= *process->stopped + grace) site_.kill(*process);
   }
 }
 
