@@ -104,7 +104,9 @@ step_many_seeds() {
   local seeds
   local fleets=('0 --from 2001 --seconds 15 --fleet'
     '0 --from 3001 --seconds 10 --nodes 60 --fleet')
-  build_preset release ram-sim && for seeds in "${seed_modes[@]}" "${fleets[@]}"; do
+  local long_lives='0 --from 10001 --seconds 120 --small'
+  build_preset release ram-sim && for seeds in "${seed_modes[@]}" "${fleets[@]}" \
+    "$long_lives"; do
     # shellcheck disable=SC2086
     run_seeds build/release ${seeds#* } --count 20000 --budget 110
   done

@@ -29,6 +29,7 @@ std::string PairChecker::why_no_heal(const Process& process) const {
   for (const Server& server : replica.latest().servers) {
     const Process& member = site_.owner_of(server.id);
     if (server.role != Role::kVoter && member.may_vote()) return "a third member may vote";
+    if (server.role == Role::kVoter && member.options.is_unmarked) return "a voter lacks the mark";
   }
   return {};
 }
@@ -97,6 +98,9 @@ void PairChecker::check_heal(const Process& process, const Seen& before) {
     }
   }
   if (!before.why_no_heal.empty()) world.fail(heals + before.why_no_heal);
+  if (before.partner && !site_.has_restarted(before.partner)) {
+    world.fail(heals + "the other voter has not restarted under its name and IP address");
+  }
 }
 
 void PairChecker::on_committed(Cluster& cluster, const Configuration& members) {
@@ -181,6 +185,7 @@ void PairChecker::check_second_vote(const Process& leader) {
   for (const Server& server : members.servers) {
     const Process* const standby = site_.find(server.id);
     if (standby == nullptr || standby == &leader || !standby->may_vote()) continue;
+    if (leader.options.is_unmarked || standby->options.is_unmarked) continue;
     const auto voted = cluster.last_vote.find(standby->options.name);
     if (voted == cluster.last_vote.end() || now - voted->second >= site_.swarm().evict_after ||
         now - cluster.changed < kSecondVoteWithin || standby->replica()->installing()) {

@@ -76,7 +76,7 @@ void Procedures::act() {
 void Procedures::run_one() {
   const bool is_for_pair = site_.setup().favors_pairs && !random_.one_in(6);
   if (is_for_pair) form_pair();
-  switch (random_.below(is_for_pair ? 7 : 14)) {
+  switch (random_.below(is_for_pair ? 7 : 19)) {
     case 0:
     case 1:
       return troubles_.crash();
@@ -89,6 +89,8 @@ void Procedures::run_one() {
       return troubles_.strike_during_change();
     case 6:
     case 7:
+    case 12:
+    case 13:
       return troubles_.fault_then_stops();
     case 8:
     case 9:
@@ -97,6 +99,10 @@ void Procedures::run_one() {
       return roll(/*lacks_memory=*/true);
     case 11:
       return roll_with_surge();
+    case 14:
+    case 15:
+    case 16:
+      return replace_last_copy();
     default:
       return scale();
   }
@@ -190,14 +196,36 @@ void Procedures::scale() {
   }
 }
 
-// Leaves two units that may vote, and restarts the voter if the other is only a standby.
-void Procedures::form_pair() {
-  for (Unit* const unit :
-       Supervisor::Units(supervisor_.units().rbegin(), supervisor_.units().rend())) {
-    if (count_may_vote() <= 2 || unit->launch.non_voting) continue;
+// Removes the newest units that may vote.
+void Procedures::keep_voters(size_t count) {
+  const Supervisor::Units units(supervisor_.units().rbegin(), supervisor_.units().rend());
+  for (Unit* const unit : units) {
+    if (count_may_vote() <= count || unit->launch.non_voting) continue;
     supervisor_.remove(*unit);
     supervisor_.wait_for_exit(*unit);
   }
+}
+
+// An overlapping deploy of one node, which does not wait for the copy.
+void Procedures::replace_last_copy() {
+  site_.world().line("PROCEDURE replace the last copy");
+  ++counters_.deploys;
+  keep_voters(1);
+  Unit& old = **std::ranges::find_if(supervisor_.units(),
+                                     [](const Unit* unit) { return !unit->launch.non_voting; });
+  Unit& next = supervisor_.add(/*non_voting=*/false);
+  supervisor_.update_lists();
+  supervisor_.start(next, /*is_replacement=*/false);
+  site_.wait_until([&] { return next.process != nullptr && !next.process->options.join.empty(); },
+                   site_.setup().discovery_late_max);
+  site_.wait(duration_up_to(random_, seconds(2)));
+  supervisor_.remove(old);
+  supervisor_.wait_for_exit(old);
+}
+
+// Leaves two units that may vote, and restarts the voter if the other is only a standby.
+void Procedures::form_pair() {
+  keep_voters(2);
   if (count_may_vote() == 1) {
     supervisor_.start(supervisor_.add(/*non_voting=*/false), /*is_replacement=*/false);
     settle();

@@ -33,6 +33,8 @@ class Procedures {
   void restart_all();
   void roll(bool lacks_memory);
   void roll_with_surge();
+  void replace_last_copy();
+  void keep_voters(size_t count);
   void scale();
   void form_pair();
   // False: the rollout stops.

@@ -22,6 +22,8 @@ struct Launch {
   std::vector<std::string> join = {};
   bool non_voting = false;
   bool lacks_memory = false;  // its --max-memory is below the size of the data
+  // Its description lacks the mark of the rules for a pair, and it does not follow them.
+  bool is_unmarked = false;
 
   std::string endpoint() const { return ip + ":" + std::to_string(port); }
   std::string address() const { return dns_name.empty() ? endpoint() : dns_name; }
@@ -29,8 +31,11 @@ struct Launch {
 
 struct Process {
   Process(Launch launch, Place& own, WorldTime now)
-      : options(std::move(launch)), place(own), started(now), incarnated(now),
- askers(own.clock().now() + node::kListeningTime) {}
+      : options(std::move(launch)),
+        place(own),
+        started(now),
+        incarnated(now),
+        askers(own.clock().now() + node::kListeningTime) {}
 
   size_t number() const { return place.number(); }
   // "name at IP:port"
@@ -68,6 +73,7 @@ struct Process {
   WorldTime incarnated;
   std::optional<WorldTime> stopped;  // when it got SIGTERM
   bool has_exited = false;
+  WorldTime exited = WorldTime::max();
   node::Askers askers;  // for its next incarnation
 };
 

@@ -28,7 +28,8 @@ Setup draw_setup(const World& world, size_t nodes) {
   setup.waits_for_readiness = !random.one_in(3);
   setup.restart_delay_max = seconds(random.one_in(2) ? random.below(2) : random.below(11));
   setup.grace_period = seconds(setup.is_systemd ? 15 : 10 * random.between(1, 3));
-  setup.copy_bytes_per_ms = random.one_in(3) ? random.between(4, 60) : 0;
+  setup.copy_bytes_per_ms = random.one_in(setup.favors_pairs ? 4 : 2) ? random.between(4, 40) : 0;
+  setup.has_unmarked_nodes = random.one_in(8);
   setup.has_short_logs = random.one_in(3);
   setup.delay_max = microseconds(random.one_in(3) ? random.between(1'000, 10'000) : 300);
   return setup;

@@ -34,10 +34,11 @@ struct Setup {
   bool waits_for_readiness = false;
   Duration restart_delay_max{};
   Duration grace_period{};
-  uint64_t copy_bytes_per_ms = 0;  // of snapshots; 0: no limit
-  bool has_short_logs = false;     // a member that was away needs a snapshot
-  Duration delay_max{};            // of a frame
-  bool favors_pairs = false;       // most procedures are aimed at two voters
+  uint64_t copy_bytes_per_ms = 0;   // of snapshots; 0: no limit
+  bool has_short_logs = false;      // a member that was away needs a snapshot
+  Duration delay_max{};             // of a frame
+  bool has_unmarked_nodes = false;  // see Launch::is_unmarked
+  bool favors_pairs = false;        // most procedures are aimed at two voters
 };
 
 // `nodes`: 0 lets the seed decide.

@@ -76,7 +76,8 @@ Process& Site::start(Launch launch) {
   std::string list;
   for (const std::string& address : process.options.join) list += " " + address;
   world_.line("START ", process.label(), process.may_vote() ? "" : ", non-voting",
-              process.options.lacks_memory ? ", with too little memory" : "", "; join:", list);
+              process.options.lacks_memory ? ", with too little memory" : "",
+              process.options.is_unmarked ? ", unmarked" : "", "; join:", list);
   links_.listen(process);
   publish_dns_name(process);
   living_.push_back(&process);
@@ -91,6 +92,8 @@ void Site::configure(Process& process, node::CoreOptions& options) const {
   options.askers = process.askers;
   options.non_voting = process.options.non_voting;
   if (process.options.lacks_memory) options.memory_bytes_max = kTooLittleMemory;
+  // Before `ram shard init`, this option changes little but that mark.
+  if (process.options.is_unmarked) options.shard = "unmarked";
   // As Runtime::waits_for_join_list().
   if (setup_.finding == Finding::kDiscovery && options.join.empty()) options.expect = 1;
   // The data is a thousand times smaller than in production, and so are the pieces of a copy.
@@ -146,6 +149,7 @@ void Site::on_ending(Process& process) {
   process.askers = process.place.core().membership().founding().askers();
   process.has_exited |= process.stopped.has_value();
   if (process.has_exited) {
+    process.exited = world_.now();
     std::erase(living_, &process);
     links_.close_port(process);
     last_unrest_ = world_.now();
@@ -242,6 +246,15 @@ Process* Site::find(NodeId incarnation) const {
     return process->place.lives() && process->place.id() == incarnation;
   });
   return found == living_.end() ? nullptr : *found;
+}
+
+bool Site::has_restarted(NodeId incarnation) const {
+  const Process& first = owner_of(incarnation);
+  return std::ranges::any_of(owners_, [&](const auto& entry) {
+    const auto& [id, next] = entry;
+    return id != incarnation && next->exited >= first.started &&
+           next->options.name == first.options.name && next->options.ip == first.options.ip;
+  });
 }
 
 bool Site::are_connected(const Process& a, const Process& b) const {

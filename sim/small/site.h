@@ -75,6 +75,8 @@ class Site {
   Process* find(NodeId incarnation) const;
   // The process that has or had that incarnation.
   const Process& owner_of(NodeId incarnation) const { return *owners_.at(incarnation); }
+  // Whether another incarnation has had its name and IP address since its process started.
+  bool has_restarted(NodeId incarnation) const;
   // Both run, and each can dial the other.
   bool are_connected(const Process& a, const Process& b) const;
   // Whether they had been connected at `time` for long enough to have heard each other, and still

@@ -13,12 +13,35 @@ namespace {
 constexpr Duration kLastFramesArrive = std::chrono::milliseconds(30);
 // For the admission, the promotion and the leadership transfer.
 constexpr Duration kChangesTake = std::chrono::seconds(4);
+// After a later heal, too little of --leave-timeout is left.
+constexpr Duration kLatestHeal = std::chrono::milliseconds(3'500);
+// A joiner notices a new member within this time.
+constexpr Duration kJoinerNotices = std::chrono::milliseconds(500);
 
 }  // namespace
 
+void StopChecker::on_pass(Process& process) {
+  const ClusterId cluster = process.is_member() ? process.cluster() : ClusterId();
+  Membership& known = memberships_[process.number()];
+  if (known.cluster == cluster) return;
+  const bool has_healed = known.cluster && cluster;
+  known.cluster = cluster;
+  if (!has_healed) known.since = site_.world().now();
+  if (has_healed && process.stopped && site_.world().now() <= *process.stopped + kLatestHeal) {
+    begin(process);
+  }
+}
+
 void StopChecker::on_stop(Process& process) {
-  if (!process.is_member()) return;
-  Stop stop{.leaver = &process, .cluster = process.cluster(), .group = {}, .heirs = {}};
+  if (process.is_member()) begin(process);
+}
+
+void StopChecker::begin(Process& process) {
+  Stop stop{.leaver = &process,
+            .cluster = process.cluster(),
+            .since = site_.world().now(),
+            .group = {},
+            .heirs = {}};
   for (Process* const other : site_.living()) {
     if (site_.are_connected(process, *other)) stop.group.push_back(other);
   }
@@ -41,7 +64,7 @@ void StopChecker::on_stop(Process& process) {
 bool StopChecker::is_heir(const Process& other, const Stop& stop) const {
   const Process& leaver = *stop.leaver;
   if (!other.may_vote() || other.stopped || other.options.lacks_memory || !other.place.lives() ||
-      !site_.had_met(leaver, other, *leaver.stopped)) {
+      !site_.had_met(leaver, other, stop.since)) {
     return false;
   }
   if (other.cluster() == stop.cluster && leaver.replica()->latest().find(other.place.id())) {
@@ -55,7 +78,8 @@ bool StopChecker::is_heir(const Process& other, const Stop& stop) const {
   // One that was removed may not know that yet.
   const bool is_joining =
       other.is_fresh() || (other.cluster() == stop.cluster && !other.is_member());
-  return is_joining && other.lists(leaver) && can_copy_in_time(leaver) &&
+  const bool has_noticed = memberships_.at(leaver.number()).since + kJoinerNotices <= stop.since;
+  return is_joining && has_noticed && other.lists(leaver) && can_copy_in_time(leaver) &&
          std::ranges::none_of(site_.living(), is_in_the_way);
 }
 
@@ -63,12 +87,12 @@ bool StopChecker::can_copy_in_time(const Process& leaver) const {
   const Setup& setup = site_.setup();
   if (setup.is_systemd || setup.copy_bytes_per_ms == 0) return true;
   const std::chrono::milliseconds copy(snapshot_bytes(leaver) / setup.copy_bytes_per_ms);
-  return copy + kChangesTake <= setup.grace_period;
+  return site_.world().now() + copy + kChangesTake <= *leaver.stopped + setup.grace_period;
 }
 
 bool StopChecker::follow(Stop& stop) const {
   const Process& leaver = *stop.leaver;
-  if (site_.last_fault() > *leaver.stopped || !leaver.runs()) return false;
+  if (site_.last_fault() > stop.since || !leaver.runs()) return false;
   stop.group.clear();
   for (Process* const other : site_.living()) {
     if (other == &leaver || site_.are_connected(leaver, *other)) stop.group.push_back(other);
@@ -100,7 +124,7 @@ void StopChecker::on_end(Process& process) {
 void StopChecker::judge(Stop stop) {
   const Process& leaver = *stop.leaver;
   std::erase_if(stop.heirs, [](const Process* heir) { return heir->stopped.has_value(); });
-  if (site_.last_fault() > *leaver.stopped || stop.heirs.empty()) return;
+  if (site_.last_fault() > stop.since || stop.heirs.empty()) return;
   ++counters_.judged_stops;
   if (Site::has_quorum(stop.group, stop.cluster)) {
     counters_.shrinks += stop.needs_shrinking ? 1 : 0;

@@ -43,6 +43,7 @@ void Supervisor::start(Unit& unit, bool is_replacement) {
   if (unit.process != nullptr) return;
   Launch& launch = unit.launch;
   if (is_replacement && setup.has_new_names) launch.name = new_name();
+  if (is_replacement) launch.is_unmarked = setup.has_unmarked_nodes && random_.one_in(2);
   if (is_replacement && setup.has_new_ips) launch.ip = new_ip();
   if (setup.finding == Finding::kDiscovery) {
     launch.port = new_port();
@@ -100,7 +101,8 @@ void Supervisor::on_tick() {
   for (Process* const process : Processes(site_.living())) {
     if (!process->stopped || !process->place.lives()) continue;
     const Setup& setup = site_.setup();
-    const Duration grace = setup.grace_period + (setup.is_systemd ? process->extension() : Duration());
+    const Duration grace =
+        setup.grace_period + (setup.is_systemd ? process->extension() : Duration());
     if (site_.world().now() >= *process->stopped + grace) site_.kill(*process);
   }
 }
