@@ -26,6 +26,9 @@
 
 namespace ram::sim::small {
 
+// The last frames of a process arrive within this time after its exit.
+inline constexpr Duration kLastFramesArrive = std::chrono::milliseconds(30);
+
 class Links {
  public:
   // Both outlive this object.

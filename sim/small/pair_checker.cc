@@ -12,6 +12,8 @@ using consensus::Role;
 using consensus::Server;
 
 constexpr Duration kHealWithin = std::chrono::seconds(10);
+// For the state no-quorum, or for a dial, and then for the survey.
+constexpr Duration kHealTakes = std::chrono::milliseconds(3'500);
 constexpr Duration kSecondVoteWithin = std::chrono::seconds(8);
 
 bool votes_in(const Configuration& members, NodeId id) {
@@ -133,9 +135,41 @@ void PairChecker::on_committed(Cluster& cluster, const Configuration& members) {
 void PairChecker::on_tick() {
   for (const Process* const process : site_.living()) {
     if (process->replica() == nullptr) continue;
+    if (has_lost_partner(*process)) lost_partners_[process->place.id()] = partner_of(*process);
     check_serves_in_time(*process);
     if (process->replica()->is_leader()) check_second_vote(*process);
   }
+}
+
+void PairChecker::on_stop(Process& process) {
+  if (process.replica() != nullptr && has_lost_partner(process)) {
+    stopped_after_loss_.insert(process.number());
+  }
+}
+
+void PairChecker::on_end(Process& process) {
+  const auto since = healable_since_.find(process.number());
+  if (since == healable_since_.end()) return;
+  const WorldTime healable = since->second;
+  healable_since_.erase(since);
+  if (!process.stopped || site_.last_fault() > *process.stopped) return;
+  if (site_.world().now() - healable < kHealTakes) return;
+  site_.world().fail("the stop of " + process.label() +
+                     " loses the last copy, although the pair could have healed in time");
+}
+
+// It is one of a pair, and has received the last frames of its dead partner.
+bool PairChecker::has_lost_partner(const Process& process) const {
+  return process.runs() && why_no_heal(process).empty() &&
+         site_.owner_of(partner_of(process)).exited <= site_.world().now() - kLastFramesArrive &&
+         process.place.resumed_at() <= site_.world().now() - kLastFramesArrive;
+}
+
+bool PairChecker::must_heal(const Process& process) const {
+  if (process.stopped && !stopped_after_loss_.contains(process.number())) return false;
+  const auto lost = lost_partners_.find(process.place.id());
+  const bool was_in_pair = lost != lost_partners_.end() && lost->second == partner_of(process);
+  return (was_in_pair || why_no_heal(process).empty()) && is_partner_restarted(process);
 }
 
 bool PairChecker::is_partner_restarted(const Process& process) const {
@@ -154,7 +188,7 @@ bool PairChecker::is_partner_restarted(const Process& process) const {
 
 void PairChecker::check_serves_in_time(const Process& process) {
   const WorldTime now = site_.world().now();
-  if (!process.stopped && why_no_heal(process).empty() && is_partner_restarted(process)) {
+  if (must_heal(process)) {
     if (now - healable_since_.try_emplace(process.number(), now).first->second < kHealWithin)
       return;
     return site_.world().fail(process.label() +

@@ -4,6 +4,7 @@
 // - A heal happens only if the other voter is dead, and only in a configuration that allows it.
 // - After a heal, the old cluster neither leads nor reads under a lease.
 // - A pair whose dead voter has restarted under its name and IP address serves within 10 s.
+//   Neither a joiner nor a stop of the survivor after that death prevents the heal.
 // - A second node gets a vote if a voter had its name, and otherwise not.
 //
 // One thread.
@@ -11,6 +12,7 @@
 
 #include <cstddef>
 #include <map>
+#include <set>
 #include <string>
 
 #include "sim/run.h"
@@ -25,6 +27,8 @@ class PairChecker final : public Observer {
 
   void on_tick() override;
   void on_pass(Process& process) override;
+  void on_stop(Process& process) override;
+  void on_end(Process& process) override;
 
  private:
   struct Cluster {
@@ -45,6 +49,8 @@ class PairChecker final : public Observer {
   // Why the state of `process` allows no heal, even if its partner is dead. Empty: it does.
   std::string why_no_heal(const Process& process) const;
   static NodeId partner_of(const Process& process);
+  bool has_lost_partner(const Process& process) const;
+  bool must_heal(const Process& process) const;
   bool is_partner_restarted(const Process& process) const;
   void check_heal(const Process& process, const Seen& before);
   void check_complete(ClusterId id, const Cluster& cluster);
@@ -57,6 +63,9 @@ class PairChecker final : public Observer {
   std::map<ClusterId, Cluster> clusters_;
   std::map<NodeId, Seen> seen_;
   std::map<size_t, WorldTime> healable_since_;  // by process
+  // By incarnation: the partner that it has lost. No later change may keep it from healing.
+  std::map<NodeId, NodeId> lost_partners_;
+  std::set<size_t> stopped_after_loss_;  // processes
 };
 
 }  // namespace ram::sim::small

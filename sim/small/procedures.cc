@@ -76,36 +76,19 @@ void Procedures::act() {
 void Procedures::run_one() {
   const bool is_for_pair = site_.setup().favors_pairs && !random_.one_in(6);
   if (is_for_pair) form_pair();
-  switch (random_.below(is_for_pair ? 7 : 19)) {
-    case 0:
-    case 1:
-      return troubles_.crash();
-    case 2:
-    case 3:
-      return troubles_.namesake();
-    case 4:
-      return troubles_.leave_behind();
-    case 5:
-      return troubles_.strike_during_change();
-    case 6:
-    case 7:
-    case 12:
-    case 13:
-      return troubles_.fault_then_stops();
-    case 8:
-    case 9:
-      return roll(/*lacks_memory=*/false);
-    case 10:
-      return roll(/*lacks_memory=*/true);
-    case 11:
-      return roll_with_surge();
-    case 14:
-    case 15:
-    case 16:
-      return replace_last_copy();
-    default:
-      return scale();
-  }
+  // A pair gets only faults, which come first.
+  const uint64_t dice = random_.below(is_for_pair ? 8 : 22);
+  if (dice < 2) return troubles_.namesake();
+  if (dice < 3) return troubles_.crash();
+  if (dice < 4) return troubles_.crash_then_change();
+  if (dice < 5) return troubles_.leave_behind();
+  if (dice < 7) return troubles_.strike_during_change();
+  if (dice < 12) return troubles_.fault_then_stops();
+  if (dice < 14) return roll(/*lacks_memory=*/false);
+  if (dice < 15) return roll(/*lacks_memory=*/true);
+  if (dice < 16) return roll_with_surge();
+  if (dice < 19) return replace_last_copy();
+  scale();
 }
 
 void Procedures::restart_all() {

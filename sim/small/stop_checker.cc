@@ -9,8 +9,6 @@
 namespace ram::sim::small {
 namespace {
 
-// The last frames of a process arrive within this time.
-constexpr Duration kLastFramesArrive = std::chrono::milliseconds(30);
 // For the admission, the promotion and the leadership transfer.
 constexpr Duration kChangesTake = std::chrono::seconds(4);
 // After a later heal, too little of --leave-timeout is left.

@@ -96,6 +96,18 @@ void Troubles::crash() {
   wait_up_to(seconds(8));
 }
 
+void Troubles::crash_then_change() {
+  Unit* const crashed = draw_unit();
+  kill(crashed);
+  site_.wait(duration_up_to(random_, milliseconds(300)));
+  if (supervisor_.units().size() < kNodesMax && random_.one_in(2)) {
+    supervisor_.start(supervisor_.add(random_.one_in(2)), /*is_replacement=*/false);
+  } else if (Unit* const survivor = draw_unit(crashed)) {
+    supervisor_.stop(*survivor);
+    supervisor_.wait_for_exit(*survivor);
+  }
+}
+
 void Troubles::fault_then_stops() {
   Unit* const struck = draw_unit();
   fault(struck);

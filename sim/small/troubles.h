@@ -19,6 +19,8 @@ class Troubles {
   Troubles(Site& site, Supervisor& supervisor, RunCounters& counters);
 
   void crash();
+  // Before the others notice a crash, a node joins or another voter is stopped.
+  void crash_then_change();
   void fault_then_stops();
   // A namesake of a frozen or partitioned voter, and then a restart of its partner.
   void namesake();
