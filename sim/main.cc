@@ -57,7 +57,7 @@ constexpr const char* kHelp =
                   --nodes counts the pods, 3 to 64; --disks is for the servers
   --small         supervisors start, restart and replace 1 to 5 memory-only nodes,
                   beside crashes, freezes, partitions and namesakes; no operator
-                  helps. 50 runs or more fail if they lack a heal, a blocked
+                  helps. 40 runs or more fail if they lack a heal, a blocked
                   bootstrap, a shrink, or a last copy that waited
   --raise         starts the nodes from data directories of level 3 or 4, which
                   must rise to level 5; some members are dead or run an old release
@@ -266,7 +266,7 @@ int replay(const Arguments& arguments) {
 
 // What these runs should have met, and have not; or null.
 const char* missing_from(const RunOptions& options, const RunCounters& sum) {
-  if (options.small) return small::missing_from(sum);
+  if (options.small && options.nodes == 0) return small::missing_from(sum);
   if (options.visits && sum.visits == 0) return "no node was visited";
   const uint64_t paused_holders = sum.paused_holders_on_one_kernel + sum.paused_holders_with_device;
   // A few seeds may have only steady machines, or no leases.

@@ -21,6 +21,23 @@ void Procedures::install() {
   }
   start_all();
   if (!settle()) site_.world().fail("a new cluster does not serve");
+  if (site_.world().failed() || setup.opening == Opening::kAny) return;
+  open();
+  troubles_.end();
+  if (!settle()) restart_all();
+}
+
+void Procedures::open() {
+  if (site_.setup().opening == Opening::kLastCopy) return replace_last_copy();
+  Unit& first = *supervisor_.units().front();
+  if (site_.setup().opening == Opening::kShrink) {
+    site_.crash(*supervisor_.units()[1]->process);
+    site_.wait(duration_up_to(random_, seconds(1)));
+  } else if (random_.one_in(2)) {
+    return site_.crash(*first.process);
+  }
+  supervisor_.stop(first);
+  supervisor_.wait_for_exit(first);
 }
 
 void Procedures::start_all() {

@@ -21,6 +21,7 @@ class Procedures {
   // All three outlive this object.
   Procedures(Site& site, Supervisor& supervisor, RunCounters& counters);
 
+  // Starts the first nodes, and runs the opening.
   void install();
   // Runs one random procedure.
   void act();
@@ -28,6 +29,7 @@ class Procedures {
   bool settle();
 
  private:
+  void open();
   void run_one();
   void start_all();
   void restart_all();

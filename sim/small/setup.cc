@@ -6,7 +6,30 @@
 
 namespace ram::sim::small {
 
-Setup draw_setup(const World& world, size_t nodes) {
+namespace {
+
+constexpr uint64_t kOpeningPeriod = 10;
+
+void prepare_opening(Setup& setup, Random& random) {
+  if (setup.opening == Opening::kAny) return;
+  setup.favors_pairs = false;
+  if (setup.opening == Opening::kLastCopy) {
+    setup.copy_bytes_per_ms = random.between(4, 15);
+    setup.grace_period = std::chrono::seconds(setup.is_systemd ? 15 : 30);
+    return;
+  }
+  setup.nodes = random.between(3, kNodesMax);
+  setup.non_voting = setup.nodes - 3;
+  if (setup.opening == Opening::kBlockedBootstrap) {
+    setup.finding = Finding::kListlessFirst;
+  } else {
+    setup.restart_delay_max = std::chrono::seconds(10);
+  }
+}
+
+}  // namespace
+
+Setup draw_setup(const World& world, uint64_t seed, size_t nodes) {
   using std::chrono::microseconds;
   using std::chrono::seconds;
   Random random = world.stream("small");
@@ -32,6 +55,9 @@ Setup draw_setup(const World& world, size_t nodes) {
   setup.has_unmarked_nodes = random.one_in(8);
   setup.has_short_logs = random.one_in(3);
   setup.delay_max = microseconds(random.one_in(3) ? random.between(1'000, 10'000) : 300);
+  if (nodes != 0) return setup;
+  setup.opening = std::min(static_cast<Opening>(seed % kOpeningPeriod), Opening::kAny);
+  prepare_opening(setup, random);
   return setup;
 }
 

@@ -20,7 +20,11 @@ enum class Finding : uint8_t {
   kDiscovery,      // as in Erlang: each process has a new port, and gets its list while it runs
 };
 
+// The first procedure. Consecutive seeds take turns, so that a small batch sees the rare events.
+enum class Opening : uint8_t { kBlockedBootstrap, kShrink, kLastCopy, kAny };
+
 struct Setup {
+  Opening opening = Opening::kAny;
   size_t nodes = 0;       // at first
   size_t non_voting = 0;  // of these
   Finding finding = Finding::kFullLists;
@@ -42,7 +46,7 @@ struct Setup {
 };
 
 // `nodes`: 0 lets the seed decide.
-Setup draw_setup(const World& world, size_t nodes);
+Setup draw_setup(const World& world, uint64_t seed, size_t nodes);
 
 std::string describe(const Setup& setup);
 

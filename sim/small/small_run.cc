@@ -15,7 +15,7 @@ namespace ram::sim::small {
 namespace {
 
 // A smaller batch may miss one of the rarer events by chance.
-constexpr uint64_t kRunsThatSeeAll = 50;
+constexpr uint64_t kRunsThatSeeAll = 40;
 
 }  // namespace
 
@@ -30,7 +30,7 @@ std::string check_options(const RunOptions& options) {
 
 RunResult run_small(const RunOptions& options) {
   World world(options.seed, options.trace, options.trace_frames);
-  const Setup setup = draw_setup(world, options.nodes);
+  const Setup setup = draw_setup(world, options.seed, options.nodes);
   world.line(describe(setup));
   RunCounters counters;
   Site site(world, setup);
