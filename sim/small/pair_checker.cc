@@ -216,6 +216,9 @@ void PairChecker::check_second_vote(const Process& leader) {
   const Cluster& cluster = clusters_[leader.cluster()];
   const Configuration& members = leader.replica()->latest();
   if (members.voters() != 1 || site_.calm_for() < kSecondVoteWithin) return;
+  // Beside a dead standby that may vote, two voters could not heal, and would be worse than one.
+  const auto may_vote = [this](const Server& one) { return site_.owner_of(one.id).may_vote(); };
+  if (std::ranges::count_if(members.servers, may_vote) != 2) return;
   for (const Server& server : members.servers) {
     const Process* const standby = site_.find(server.id);
     if (standby == nullptr || standby == &leader || !standby->may_vote()) continue;
