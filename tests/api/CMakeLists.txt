@@ -8,9 +8,9 @@ ram_test(NAME public_api
           messages_test.cc misuse_test.cc node_test.cc owners_test.cc sets_test.cc snapshots_test.cc
           lifetime_test.cc lists_test.cc ordered_tables_test.cc persistence_test.cc process_test.cc
           table_test.cc transact_test.cc watches_test.cc hashes_test.cc test_cluster.cc ${files}
-          fallible_test.cc
+          fallible_test.cc starts_test.cc
   DEPENDS api TIMEOUT 120
-  MORE_SUITES Cluster ContendedTransact LockFailures LocksRetaken WatchesOfNodes)
+  MORE_SUITES Cluster ContendedTransact LockFailures LocksRetaken Starts WatchesOfNodes)
 
 ram_test(NAME optional_headers
   SOURCES await_test.cc local_cluster_test.cc typed_table_test.cc

@@ -45,6 +45,13 @@ foreach(part IN ITEMS
   ram_cluster_test(${part})
 endforeach()
 ram_cluster_test(controlled)
+ram_cluster_test(starts CASES Restarts Readiness LABELS more)
+ram_cluster_test(starts_long FILE starts CASES SlowAskers WaysOut SlowJoins LABELS long)
+ram_cluster_test(stops CASES BesideADeadVoter LastCopy LABELS more)
+ram_cluster_test(stops_long FILE stops CASES LeaveBesideADeadVoter HastyRollout SlowSuccessor
+                 LABELS long)
+ram_cluster_test(pair CASES Heals LABELS more)
+ram_cluster_test(pair_long FILE pair CASES Heals NoProof LABELS long ENVIRONMENT RAM_PAIR_ROUNDS=10)
 ram_cluster_test(clones LABELS more)
 ram_cluster_test(training LABELS more)
 ram_cluster_test(measures CASES Measures)
@@ -168,6 +175,7 @@ foreach(case IN ITEMS RunningMembers Newcomers Frozen Partitioned)
   ram_cluster_test(upgrade_${case} FILE upgrade_old_members CASES ${case} LABELS more upgrade
                    TIMEOUT 1800)
 endforeach()
+ram_cluster_test(upgrade_pair FILE pair CASES WithTheRelease LABELS more upgrade TIMEOUT 1800)
 # These take about ten seconds or more. `systemd` needs that package.
 foreach(part IN ITEMS
     bad_disks bench blocking configuring contention controlled disk_recovery disk_upkeep dump
