@@ -31,8 +31,8 @@ class Run(unittest.TestCase):
             (self.tree / name).parent.mkdir(parents=True, exist_ok=True)
             (self.tree / name).symlink_to(target)
 
-    def start(self, *flags):
-        """Returns the process and its output, once the nodes serve or it has ended."""
+    def start(self, *flags, until="Ctrl-C stops"):
+        """Returns the process and its output, once it has printed `until` or has ended."""
         log = self.tree / "log"
         with log.open("w") as output:
             run = self.enterContext(subprocess.Popen(
@@ -40,8 +40,8 @@ class Run(unittest.TestCase):
                 stderr=output, stdin=subprocess.DEVNULL,
                 env={**nodes.ENVIRONMENT, "PATH": f"{self.tree}/bin:{os.environ['PATH']}"}))
         self.addCleanup(run.terminate)
-        nodes.wait_until(lambda: run.poll() is not None or "Ctrl-C stops" in log.read_text(),
-                         "./run is ready")
+        nodes.wait_until(lambda: run.poll() is not None or until in log.read_text(),
+                         f"./run prints {until}")
         return run, log.read_text()
 
     def test_two_shards_serve_and_return_with_their_data(self):
@@ -85,6 +85,21 @@ class Run(unittest.TestCase):
         run, output = self.start("--nodes", "1", "--data-dir", "file")
         self.assertEqual(run.wait(nodes.PATIENCE), 1)
         self.assertRegex(output, r"(?m)^n1 \| .*ram serve: .*file/n1")
+
+    def test_it_names_a_forgotten_node_and_starts_once_that_has_stopped(self):
+        with nodes.Nodes() as earlier:
+            first = earlier.add("n1", 6371, 7371).start().wait_ok()
+            forgotten = earlier.add("n4", 6374, 7374, [first.peer]).start().wait_ok()
+            first.kill(signal.SIGTERM)
+            _, output = self.start(until="starts by itself")
+            self.assertRegex(output, r"n1 waits for .*n4 at 127.0.0.1:7374.*--join.*`ram recover`")
+            advice = re.search(r"\((ss .*) names it\)", output)[1]
+            self.assertIn(f"pid={forgotten.process.pid},",
+                          subprocess.check_output(shlex.split(advice), text=True))
+            forgotten.kill(signal.SIGTERM)
+        log = self.tree / "log"
+        nodes.wait_until(lambda: "Ctrl-C stops" in log.read_text(), "./run is ready")
+        self.assertEqual(log.read_text().count("waits for"), 1)
 
     def test_the_nodes_stop_without_complaints_after_one_was_killed(self):
         run, output = self.start("--verbose")
