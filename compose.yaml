@@ -29,8 +29,8 @@ x-node: &node
   mem_limit: 1g  # at least 781 MiB for this RAM_MAX_MEMORY: docs/operating/plan.md
   ulimits: {nofile: 16384}
   restart: unless-stopped
-  # Longer than --leave-timeout (5 s), so that a node leaves the cluster before it is killed.
-  stop_grace_period: 15s
+  # Covers --leave-timeout (5 s), and the last memory-only node's wait while another copies the data.
+  stop_grace_period: 60s
   healthcheck:
     test: [CMD, ram, status, --check, --allow-degraded]
     interval: 2s

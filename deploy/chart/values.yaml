@@ -70,8 +70,9 @@ splitFrom: ""
 
 # More options of `ram serve`, such as `when-full: allkeys-lru`. See docs/reference/options.md.
 options:
-  # A memory-only pod can stop safely only once a dead one is back or removed.
   evict-after: 1m
+  # How long a stopping pod stays while the others need it. It also sets the grace period, which in
+  # a memory-only cluster must cover a copy of the data.
   leave-timeout: 3m
 
 # The name of the StatefulSet and its Services. Empty: the name of the release.
