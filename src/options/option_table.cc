@@ -253,7 +253,8 @@ constexpr OptionRow kRows[] = {
      }},
     {"leave-timeout", kCluster, &NodeOptions::leave_timeout, "",
      "How long the node may take to leave the cluster after\n"
-     "SIGTERM. With 0 it stops at once",
+     "SIGTERM. The last memory-only voter waits longer while a\n"
+     "joiner copies its data. With 0 it stops at once",
      "from 0 (stop at once) to 10m",
      [](const ServeOptions& options) {
        return options.leave_timeout >= 0ns && options.leave_timeout <= 10min;
