@@ -46,12 +46,13 @@ foreach(part IN ITEMS
 endforeach()
 ram_cluster_test(controlled)
 ram_cluster_test(starts CASES Restarts Readiness LABELS more)
-ram_cluster_test(starts_long FILE starts CASES SlowAskers WaysOut SlowJoins LABELS long)
+ram_cluster_test(starts_long FILE starts CASES LateQuestions WaysOut SlowJoins LABELS long)
 ram_cluster_test(stops CASES BesideADeadVoter LastCopy LABELS more)
 ram_cluster_test(stops_long FILE stops CASES LeaveBesideADeadVoter HastyRollout SlowSuccessor
                  LABELS long)
 ram_cluster_test(pair CASES Heals LABELS more)
-ram_cluster_test(pair_long FILE pair CASES Heals NoProof LABELS long ENVIRONMENT RAM_PAIR_ROUNDS=10)
+ram_cluster_test(pair_long FILE pair CASES Heals JustAfterACrash NoProof LABELS long
+                 ENVIRONMENT RAM_PAIR_ROUNDS=10)
 ram_cluster_test(clones LABELS more)
 ram_cluster_test(training LABELS more)
 ram_cluster_test(measures CASES Measures)

@@ -41,7 +41,7 @@ def crash_together(cluster):
 @functools.cache
 def _network():
     try:
-        return netns.Network(2, seed=1)
+        return netns.Network(3, seed=1)
     except netns.Unavailable as error:
         raise unittest.SkipTest(str(error)) from error
 
@@ -99,9 +99,11 @@ class Case(unittest.TestCase):
         return manager
 
     def across_a_slow_link(self):
-        """Returns a first node and a joiner, which have not started."""
+        """Returns a first node and a joiner, which have not started. The joiner's links are slow,
+        also to `self.spare_place`."""
         self.network = _network()
-        here, there = self.network.places
-        self.network.pair(here, there, rate=SLOW_LINK)
+        here, there, self.spare_place = self.network.places
+        for place in self.network.others(there):
+            self.network.pair(place, there, rate=SLOW_LINK)
         first = self.nodes.add_in(here, "n1", ())
         return first, self.nodes.add_in(there, "n2", [first.peer])

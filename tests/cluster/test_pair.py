@@ -2,6 +2,7 @@
 
 import os
 import random
+import signal
 import sys
 import unittest
 
@@ -67,6 +68,27 @@ class Heals(Case):
             wait_voters([other])
             wait_voters([node.start(), other])
             self.assertEqual(node.ask("GET", "color"), b"green")
+
+
+class JustAfterACrash(Case):
+    def test_a_stop_of_the_follower_keeps_the_data(self):
+        leader, follower = self.pair("leader")
+        leader.kill()
+        follower.process.send_signal(signal.SIGTERM)
+        leader.start()
+        self.assertEqual(follower.process.wait(nodes.PATIENCE), 0)
+        self.assertEqual(leader.wait_ok().ask("GET", "color"), b"green")
+
+    def test_a_joiner_does_not_prevent_the_heal(self):
+        for flags in ((), ("--non-voting",)):
+            with self.subTest(flags):
+                follower, leader = pair = self.pair("follower")
+                follower.kill()
+                joiner = self.add("n3", pair, flags).start()
+                nodes.wait_until(lambda: leader.status()["state"] == "no-quorum",
+                                 "the quorum is lost")
+                for node in (follower.start(), joiner):
+                    self.assertEqual(node.wait_ok().ask("GET", "color"), b"green")
 
 
 class NoProof(Case):

@@ -2,6 +2,7 @@
 it is ready only once it has joined."""
 
 import signal
+import time
 import unittest
 
 import nodes
@@ -99,7 +100,24 @@ class Restarts(Case):
                 self.assertEqual(client.call("INCR", "count"), 1)
 
 
-class SlowAskers(Case):
+class LateQuestions(Case):
+    def test_a_member_that_lists_the_node_by_an_alias_asks_in_time(self):
+        for _ in range(3):
+            first = self.add("n1").start().wait_ok()
+            second = self.nodes.add("n2", *nodes.free_ports(2), [f"localhost:{first.peer_port}"])
+            second.start().wait_ok()
+            self.stop(first)
+            self.asker_of(first.start(), [second])
+
+    def test_a_pause_of_the_fresh_node_is_no_listening_time(self):
+        for _ in range(3):
+            first, second = self.around_a_first_node(2)
+            self.stop(first)
+            first.start().wait_listening().pause()
+            self.add("later").start().wait_ok()  # so a whole listening time has passed
+            first.resume()
+            self.asker_of(first, [second])
+
     def test_a_cluster_that_fails_over_slowly_still_asks_in_time(self):
         for number in (signal.SIGTERM, signal.SIGKILL):
             with self.subTest(number.name):
@@ -112,6 +130,12 @@ class WaysOut(Case):
 
     def check_starts_empty(self, node):
         self.assertEqual(node.wait_ok().ask("DBSIZE"), 0)
+
+    def check_starts_empty_after_a_break(self, node, askers):
+        self.stop(node)
+        time.sleep(15)  # tidy: sleep: the advice itself; no status shows that the askers gave up
+        self.check_starts_empty(node.start())
+        self.assertEqual(len({one.status()["cluster"] for one in (node, *askers)}), 2)
 
     def test_recover_there_and_join(self):
         first, standby = self.around_a_first_node(2)
@@ -138,7 +162,7 @@ class WaysOut(Case):
         second = self.at_ports_of(second, [third]).start().wait_ok()
         self.stop(third)
         third = self.at_ports_of(third, [second]).start().wait_ok()
-        self.check_starts_empty(first)
+        self.check_starts_empty_after_a_break(first, [second, third])
         self.assertEqual(third.ask("GET", "color"), b"green")
 
     def test_evict_the_dead_member_that_had_the_address(self):
@@ -150,7 +174,7 @@ class WaysOut(Case):
         self.asker_of(scratch, cluster)
         nodes.wait_until(lambda: nodes.run("evict", "n4", address_of(cluster[0]))[0] == 0,
                          "n4 is evicted")
-        self.check_starts_empty(scratch)
+        self.check_starts_empty_after_a_break(scratch, cluster)
 
     def test_use_another_port(self):
         first, second = self.around_a_first_node(2)
@@ -168,8 +192,14 @@ class Readiness(Case):
         for node in (refused, former):
             self.stop(node)
         scratch = self.at_ports_of(former, name="scratch")
+        secret = self.nodes.directory / "secret"
+        secret.touch(0o600)
+        secret.write_text(nodes.SECRET)
+        rejected = self.add("rejected", cluster, ("--cluster-secret-file", secret))
         managers = [self.start_as_service(node)
-                    for node in (refused.told("--max-memory", "2MiB"), scratch)]
+                    for node in (refused.told("--max-memory", "2MiB"), scratch, rejected)]
+        nodes.wait_until(lambda: "no link to" in rejected.status().get("waiting_for", ""),
+                         "its handshake fails")
         nodes.wait_until(lambda: "--max-memory" in refused.status().get("waiting_for", ""),
                          "it is refused")
         self.asker_of(scratch, cluster)
@@ -178,7 +208,7 @@ class Readiness(Case):
         early = self.add("early", [self.add("absent")])
         self.assertEqual(self.start_as_service(early).until("READY=1"), [])
         self.assertEqual(early.status()["state"], "joining")
-        self.assertEqual([manager.pending() for manager in managers], [[], []])
+        self.assertEqual([manager.pending() for manager in managers], [[], [], []])
         self.stop(refused)
         self.assertEqual(managers[0].pending(), ["STOPPING=1"])
 

@@ -79,15 +79,20 @@ class HastyRollout(Case):
 
 
 class SlowSuccessor(Case):
-    def begin_copy(self, *flags):
+    def begin_copy(self, *flags, from_non_voter=False):
         """The copy takes about twice --leave-timeout."""
         self.last, self.joiner = self.across_a_slow_link()
         self.manager = self.start_as_service(self.last.told(*flags))
         self.manager.until("READY=1")
         self.keys = fill(self.last, 5)
+        source = self.last
+        if from_non_voter:
+            source = self.nodes.add_in(self.spare_place, "pod", [source.peer], ["--non-voting"])
+            source.start().wait_ok()
         self.joiner.start()
-        nodes.wait_until(lambda: "member at" in self.joiner.status().get("waiting_for", ""),
-                         "the copy has begun")
+        nodes.wait_until(
+            lambda: f"member at {source.peer}" in self.joiner.status().get("waiting_for", ""),
+            "the copy has begun")
 
     def test_the_last_node_waits_beyond_its_timeout_and_tells_systemd(self):
         self.begin_copy()
@@ -107,6 +112,12 @@ class SlowSuccessor(Case):
         self.assertNotIn(DISCARDS, self.last.log())
         self.assertEqual(set(heard), {"EXTEND_TIMEOUT_USEC=15000000"})
         self.assertGreater(len(heard), 3)
+
+    def test_it_also_waits_for_a_copy_from_a_non_voting_member(self):
+        self.begin_copy(from_non_voter=True)
+        self.stop(self.last)
+        wait_voters([self.joiner])
+        self.assertEqual(self.joiner.ask("DBSIZE"), self.keys)
 
     def test_it_gives_up_when_the_copy_stands_still(self):
         self.begin_copy()
