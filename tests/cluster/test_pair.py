@@ -30,7 +30,10 @@ class Case(clients.Checks, small_clusters.Case):
     def pair(self, role):
         pair = self.nodes.cluster(2)
         wait_voters(pair)
-        pair[0].ask("SET", "color", "green")
+        # No pair heals during a change of members. This is the last one, and the writes follow it.
+        nodes.soon(lambda: any("registers its watchdog" in node.log() for node in pair))
+        for node in pair:
+            node.ask("SET", "color", "green")
         return with_role(pair, role)
 
     def check_stays_down(self, survivor):
@@ -45,7 +48,7 @@ class Case(clients.Checks, small_clusters.Case):
 class Heals(Case):
     def test_crashes_of_either_lose_no_write_and_make_no_revision_jump(self):
         print(f"replay: RAM_SEED={SEED}", file=sys.stderr)
-        pair = self.nodes.cluster(2)
+        pair = self.pair("leader")
         load = clients.Load(pair, SEED)
         self.addCleanup(load.stop)
         load.start()
