@@ -44,6 +44,7 @@ defmodule Ram do
   A child that holds up its supervisor until this node serves, for at most `:await` milliseconds
   (default 60,000). Put it after what connects the nodes, and before the processes that use ram.
   Like `await/1`, it waits for a new node's disk, but if that times out, it only logs a warning.
+  It fails if this node's cluster has met an older one.
 
       children = [{Cluster.Supervisor, [topologies]}, {Ram, await: 30_000}, MyApp.Worker]
   """
@@ -54,12 +55,17 @@ defmodule Ram do
   end
 
   @doc false
-  @spec start_link(timeout()) :: :ignore | {:error, {:timeout, String.t()}}
+  @spec start_link(timeout()) :: :ignore | {:error, {:timeout | :other_cluster, String.t()}}
   def start_link(timeout) do
-    case await(timeout) == :ok or status() do
-      true ->
-        :ignore
+    case await(timeout) do
+      :ok -> :ignore
+      {:error, :other_cluster} -> {:error, {:other_cluster, status().health_reason}}
+      {:error, :timeout} -> after_timeout(status())
+    end
+  end
 
+  defp after_timeout(status) do
+    case status do
       %{state: :ok, waits_for_disk: true, waiting_for: what} ->
         :ram_log.log(:warning, "this node serves, but cannot vote yet: it waits for " <> what)
         :ignore
@@ -256,7 +262,7 @@ defmodule Ram do
   ## The cluster
 
   @doc "Waits until this node serves reads and writes. See `:ram.await/1`."
-  @spec await(timeout()) :: :ok | {:error, :timeout}
+  @spec await(timeout()) :: :ok | {:error, :timeout | :other_cluster}
   defdelegate await(timeout), to: :ram
 
   @doc "Returns `t::ram.status/0`, with `nil` if there is no leader."

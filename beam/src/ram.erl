@@ -168,10 +168,14 @@ subcluster_nodes() ->
 %% @doc Waits until this node serves reads and writes. Fails at once if the application is not
 %% running or the node was taken out. A new node of a durable cluster also waits until it has saved
 %% its first snapshot, because until then it cannot take the vote of a node that stops.
--spec await(timeout()) -> ok | {error, timeout}.
+%%
+%% It also waits while a connected node is in an older cluster, and then fails with `other_cluster'.
+%% A VM with distribution bootstraps only after `bootstrap_delay', so at boot allow at least 7 s.
+-spec await(timeout()) -> ok | {error, timeout | other_cluster}.
 await(Timeout) ->
     case ram_cluster:await_ready(ram_deadline:in(ram_options:timeout(Timeout))) of
         ok -> ok;
+        other_cluster -> {error, other_cluster};
         _ -> {error, timeout}
     end.
 

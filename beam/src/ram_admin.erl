@@ -208,16 +208,15 @@ nodes() ->
 status() ->
     case {ram_node:status(), ram_node:members()} of
         {#{leader := Leader, health_codes := Codes} = Status, Members} when is_list(Members) ->
-            Others = ram_cluster:other_clusters(),
             Voters = names([Member || #{voter := true} = Member <- Members]),
-            Notes = [other_cluster || Others =/= []] ++ [few_voters || are_too_few(Voters)],
-            Status#{leader := case Leader of <<>> -> undefined; _ -> name(Leader) end,
-                    waiting_for := waiting_for(Status),
-                    health_reason := health_reason(Status),
-                    health_codes := lists:uniq(Codes ++ Notes),
-                    members => names(Members),
-                    voters => Voters,
-                    other_clusters => Others};
+            add_other_clusters(
+              Status#{leader := case Leader of <<>> -> undefined; _ -> name(Leader) end,
+                      waiting_for := waiting_for(Status),
+                      health_reason := health_reason(Status),
+                      health_codes := lists:uniq(Codes ++ [few_voters || are_too_few(Voters)]),
+                      members => names(Members),
+                      voters => Voters,
+                      other_clusters => ram_other_clusters:nodes()});
         {{error, overloaded, Text}, _} ->
             ram_error:raise({not_applied, overloaded}, Text);
         {Answer, _} ->
@@ -226,6 +225,16 @@ status() ->
               other_clusters => [], waiting_for => Why, health => down, health_codes => [],
               health_reason => <<"this node is stopped; it waits for ", Why/binary>>}
     end.
+
+add_other_clusters(#{other_clusters := []} = Status) ->
+    Status;
+add_other_clusters(#{other_clusters := Nodes, cluster := Own, health := Health,
+                     health_codes := Codes, health_reason := Reason} = Status) ->
+    Text = ram_other_clusters:explain(Nodes, ram_other_clusters:is_younger(Own)),
+    Status#{health := case Health of ok -> degraded; _ -> Health end,
+            health_codes := lists:uniq(Codes ++ [other_cluster]),
+            health_reason := unicode:characters_to_binary([[[Reason, "; "] || Reason =/= <<>>],
+                                                           Text])}.
 
 %% The node itself cannot tell: it does not know `expect', and its list has only running members.
 are_too_few(Voters) ->

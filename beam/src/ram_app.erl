@@ -6,8 +6,9 @@
 
 -export([start/2, stop/1, init/1, spawn_worker/1]).
 
-%% A node may take its `leave_timeout', of at most ten minutes, to leave the cluster.
--define(LEAVE_MS_MAX, 610000).
+%% A node may take its `leave_timeout', of at most ten minutes, to leave the cluster. The last
+%% node may take ten more minutes while a joiner copies its data.
+-define(LEAVE_MS_MAX, (2 * 600000 + 10000)).
 
 -spec start(application:start_type(), term()) -> {ok, pid()} | {error, term()}.
 start(_Type, _Arguments) ->
@@ -26,7 +27,9 @@ stop(_State) ->
 init([]) ->
     ok = ram_claim:create_table(),
     ok = ram_cluster:create_table(),
+    ok = ram_cluster_age:create_table(),
     ok = ram_ets_indexes:create_table(),
+    ok = ram_other_clusters:create_table(),
     ok = ram_sandbox:create_table(),
     ok = ram_update:create_table(),
     ok = ram_watch:create_table(),

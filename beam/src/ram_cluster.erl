@@ -7,7 +7,7 @@
 -behaviour(gen_server).
 
 -export([create_table/0, start_link/0]).
--export([await/1, enter/0, direct/2, leave/0, is_out/0, failure/0, other_clusters/0]).
+-export([await/1, enter/0, direct/2, leave/0, is_out/0, failure/0]).
 -export([await_ready/1, is_overdue/0, when_full/0]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2, terminate/2]).
 
@@ -26,13 +26,14 @@
     timer = none :: none | reference()
 }).
 
-%% Has `{out}' or `{out, Failure}' while the node is to stay out, `{other_clusters, Nodes}',
-%% `{when_full, Policy}', and `{overdue}' from a wait in vain until the node serves.
+%% Has `{out}' or `{out, Failure}' while the node is to stay out, `{when_full, Policy}', and
+%% `{overdue}' from a wait in vain until the node serves.
 -define(TABLE, ?MODULE).
 
 -define(WAITERS_TICK_MS, 10).
 -define(TICK_MS, 250).
 -define(MEMBER_SURVEY_MS, 5000).
+-define(OTHER_CLUSTER_SURVEY_MS, 1000).
 
 -spec create_table() -> ok.
 create_table() ->
@@ -65,19 +66,26 @@ note_overdue() ->
         error:badarg -> out
     end.
 
-%% @doc Like {@link await/1}, but also waits for a new node's disk. Reads and writes do not wait.
--spec await_ready(ram_deadline:t()) -> ok | timeout | out.
+%% @doc Like {@link await/1}, but also waits for a new node's disk, and while an older cluster is
+%% connected. Reads and writes wait for neither.
+-spec await_ready(ram_deadline:t()) -> ok | timeout | other_cluster | out.
 await_ready(Deadline) ->
     Result = await(Deadline),
     case {Result, ram_node:status()} of
-        {ok, #{state := ok, waits_for_disk := false}} -> ok;
-        {ok, _} -> retry_await_ready(Deadline);
-        {Failure, _} -> Failure
+        {ok, #{state := ok, waits_for_disk := false, cluster := Cluster}} ->
+            case ram_other_clusters:is_younger(Cluster) of
+                true -> retry_await_ready(other_cluster, Deadline);
+                false -> ok
+            end;
+        {ok, _} ->
+            retry_await_ready(timeout, Deadline);
+        {Failure, _} ->
+            Failure
     end.
 
-retry_await_ready(Deadline) ->
+retry_await_ready(Failure, Deadline) ->
     case ram_deadline:left(Deadline) of
-        0 -> timeout;
+        0 -> Failure;
         Left -> timer:sleep(min(Left, ?WAITERS_TICK_MS)), await_ready(Deadline)
     end.
 
@@ -133,20 +141,12 @@ when_full() ->
         error:badarg -> refuse
     end.
 
--spec other_clusters() -> [node()].
-other_clusters() ->
-    try
-        ets:lookup_element(?TABLE, other_clusters, 2)
-    catch
-        error:badarg -> []
-    end.
-
 %% Callbacks
 
 -spec init([]) -> {ok, #state{}} | {stop, {cannot_start, binary()}}.
 init([]) ->
     process_flag(trap_exit, true),
-    ok = net_kernel:monitor_nodes(true),
+    ok = net_kernel:monitor_nodes(true, [{node_type, all}]),
     Now = ram_deadline:in(0),
     State = #state{identity = ram_config:identity(), directed_until = Now, next_survey = Now},
     case ram_config:check() of
@@ -180,7 +180,7 @@ handle_call(leave, _From, State) ->
     true = ets:insert(?TABLE, {out}),
     ok = ram_owner:give_up(),
     _ = ram_nif:leave(),
-    report_other_clusters([]),
+    ok = ram_other_clusters:reset(),
     {reply, ok, tick(State#state{directed_until = ram_deadline:in(0)})}.
 
 -spec handle_cast(term(), #state{}) -> {noreply, #state{}}.
@@ -190,12 +190,16 @@ handle_cast(_, State) ->
 -spec handle_info(term(), #state{}) -> {noreply, #state{}}.
 handle_info({timeout, Timer, tick}, #state{timer = Timer} = State) ->
     {noreply, tick(State)};
-handle_info({Event, _Node}, State) when Event =:= nodeup; Event =:= nodedown ->
+handle_info({Event, _Node, _}, State) when Event =:= nodeup; Event =:= nodedown ->
     {noreply, tick(State#state{next_survey = ram_deadline:in(0)})};
 handle_info({'DOWN', Monitor, _, _, Result}, #state{survey = Monitor} = State) ->
     case Result of
-        {survey, Survey} -> {noreply, on_survey(Survey, State#state{survey = none})};
-        _ -> {noreply, State#state{survey = none}}
+        {survey, Survey, Reports} ->
+            _ = [ram_other_clusters:update(Own, Survey, Reports)
+                 || #{cluster := Own} <- [ram_node:status()]],
+            {noreply, hurry_survey(on_survey(Survey, State#state{survey = none}))};
+        _ ->
+            {noreply, State#state{survey = none}}
     end;
 handle_info(_, State) ->
     {noreply, State}.
@@ -204,7 +208,7 @@ handle_info(_, State) ->
 -spec terminate(term(), #state{}) -> ok.
 terminate(shutdown, _) ->
     _ = ram_nif:stop(),
-    report_other_clusters([]);
+    ram_other_clusters:reset();
 terminate(_, _) ->
     ok.
 
@@ -219,6 +223,8 @@ start_node(State) ->
             {ok, State};
         {ok, Options} ->
             true = ets:insert(?TABLE, {when_full, maps:get(when_full, Options, refuse)}),
+            ok = ram_cluster_age:reset(),
+            ok = ram_other_clusters:reset(),
             started(ram_nif:start(Options), State);
         {error, Text} ->
             {error, {cannot_start, Text}}
@@ -294,6 +300,7 @@ follow_identity(_, State) ->
 
 tick(State) ->
     Status = stay_out_if_failed(ram_node:status()),
+    _ = [ram_cluster_age:note_serving() || #{state := ok} <- [Status]],
     rearm(start_survey(Status, answer_waiters(Status, follow_identity(Status, State)))).
 
 %% The node has stopped by itself, and has logged the error in its data directory.
@@ -340,10 +347,17 @@ start_survey(_, State) ->
 
 -spec survey() -> no_return().
 survey() ->
-    exit({survey, ram_discovery:survey([node() | nodes()])}).
+    Survey = ram_discovery:survey_connected(),
+    exit({survey, Survey, ram_other_clusters:ask_members(Survey)}).
+
+%% Readiness depends on what becomes of the other cluster.
+hurry_survey(#state{next_survey = Next} = State) ->
+    case ram_other_clusters:are_seen() of
+        true -> State#state{next_survey = min(Next, ram_deadline:in(?OTHER_CLUSTER_SURVEY_MS))};
+        false -> State
+    end.
 
 on_survey(Survey, #state{directed_until = DirectedUntil} = State) ->
-    report_other_clusters(ram_discovery:other_clusters(Survey)),
     case ram_deadline:passed(DirectedUntil) andalso maps:get(node(), Survey, absent) of
         {fresh, _, Expect} ->
             follow(ram_discovery:choose(Survey, Expect), State);
@@ -381,20 +395,3 @@ set_list(List, State) ->
         ok -> State#state{list = List};
         _ -> State  % the next survey tries again
     end.
-
-report_other_clusters(Nodes) ->
-    Before = other_clusters(),
-    true = ets:insert(?TABLE, {other_clusters, Nodes}),
-    _ = Before =/= Nodes andalso Before =/= [] andalso alarm({clear_alarm, ram_other_cluster}),
-    _ = Before =/= Nodes andalso Nodes =/= [] andalso raise_alarm(Nodes),
-    ok.
-
-raise_alarm(Nodes) ->
-    Text = "~tw serve another ram cluster, with other data. Clusters are never merged. To discard "
-           "their data, call ram:stop_cluster(~tw), and then ram:add_node/1 here for each of them",
-    ram_log:log(error, io_lib:format(Text, [Nodes, Nodes])),
-    alarm({set_alarm, {ram_other_cluster, Nodes}}).
-
-%% SASL's alarm handler, where it runs.
-alarm(Event) ->
-    is_pid(whereis(alarm_handler)) andalso gen_event:notify(alarm_handler, Event).

@@ -5,7 +5,7 @@
 %% create a cluster only if all nodes of a list have that same list and none is in a cluster.
 -module(ram_discovery).
 
--export([describe/0, survey/1, choose/2, member_addresses/1, other_clusters/1]).
+-export([describe/0, survey/1, survey_connected/0, choose/2, member_addresses/1]).
 -export_type([description/0, survey/0]).
 
 %% `absent': ram does not run there, or was told to stay out. `silent': no answer yet.
@@ -42,6 +42,14 @@ survey(Nodes) ->
     Answers = erpc:multicall(Nodes, ?MODULE, describe, [], ?SURVEY_TIMEOUT_MS),
     maps:from_list(lists:zip(Nodes, lists:map(fun description/1, Answers))).
 
+%% @doc Includes this node. A hidden node counts only if it is a member: the other founders may not
+%% see it, and a console that does not answer must not hold up a bootstrap.
+-spec survey_connected() -> survey().
+survey_connected() ->
+    Visible = [node() | nodes()],
+    maps:filter(fun(_, {member, _, _, _}) -> true; (Node, _) -> lists:member(Node, Visible) end,
+                survey(Visible ++ nodes(hidden))).
+
 description({ok, Description}) -> Description;
 description({error, {exception, undef, _}}) -> absent;
 description(_) -> silent.
@@ -66,14 +74,3 @@ choose(Survey, Expect) ->
 member_addresses(Survey) ->
     lists:sublist(lists:usort([Address || {member, Address, _, _} <- maps:values(Survey)]),
                   ?JOIN_LIST_MAX).
-
-%% @doc The nodes that serve another cluster than this node's.
--spec other_clusters(survey()) -> [node()].
-other_clusters(Survey) ->
-    case maps:get(node(), Survey, absent) of
-        {member, _, Ours, true} ->
-            lists:sort([Node || {Node, {member, _, Theirs, true}} <- maps:to_list(Survey),
-                                Theirs =/= Ours]);
-        _ ->
-            []
-    end.
