@@ -16,7 +16,8 @@ defmodule Ram do
 
     * `:table` - an atom or a binary; default `"0"`. With `{:raw, table}`, keys and values are
       binaries and are not converted.
-    * `:timeout` - in milliseconds, or `:infinity`; default 5000.
+    * `:timeout` - in milliseconds, or `:infinity`. The default is 5000, and begins when a new
+      node's `:bootstrap_delay` ends.
     * `:ttl` - the lifetime of a written key, in milliseconds, or `:infinity`.
     * `:reads` - `:stale` reads what this node has, without waiting.
     * `:max_queue` - see `watch/2`.

@@ -56,7 +56,8 @@
                      max_queue => pos_integer()}.
 %% `table' defaults to `<<"0">>', and `timeout' to 5000 ms. `ttl' is the lifetime of a written key
 %% in milliseconds. `reads => stale' reads what this node has, without waiting. `max_queue' is for
-%% {@link watch/2}. A call ignores the options that do not concern it.
+%% {@link watch/2}. A call ignores the options that do not concern it. At a node that has just
+%% started, the default timeout begins when `bootstrap_delay' ends.
 
 -type error() :: noproc
                | {timeout, {ram, node()}}
@@ -461,7 +462,7 @@ unregister_name(Name) ->
 %% Only the node of a process writes its names.
 on_node(Node, Function, Arguments) ->
     try
-        erpc:call(Node, ?MODULE, Function, Arguments, (#options{})#options.timeout)
+        erpc:call(Node, ?MODULE, Function, Arguments, ?DEFAULT_TIMEOUT_MS)
     catch
         error:{exception, Reason, Stack} -> erlang:raise(error, Reason, Stack);
         error:{erpc, _} -> ram_error:timeout(["no answer from ", atom_to_binary(Node)])
@@ -521,4 +522,4 @@ lock(Name, Deadline) ->
     end.
 
 deadline(#options{timeout = Timeout}) ->
-    ram_deadline:in(Timeout).
+    ram_bootstrap_delay:deadline(Timeout).

@@ -20,7 +20,8 @@
     definition = unknown :: binary() | unknown,
     %% Outside a transaction: the conditions under which the table still has that definition.
     guard = [] :: [ram_nif:operation()],
-    timeout = ?DEFAULT_TIMEOUT_MS :: non_neg_integer(),
+    %% ram_bootstrap_delay:deadline/1 turns it into a deadline.
+    timeout = default :: default | non_neg_integer(),
     ttl = none :: none | infinity | pos_integer(),
     %% `lease' is a linearizable read; `now' takes what this node has applied.
     reads = lease :: ram_nif:read_mode(),

@@ -198,7 +198,7 @@ failure({error, Code, Text}) -> {error, {Code, ram_wording:translate(Text)}}.
 
 -spec nodes() -> [node()].
 nodes() ->
-    _ = ram_node:fence(ram_deadline:in(?CALL_TIMEOUT_MS)),
+    _ = ram_node:fence(ram_bootstrap_delay:deadline(default)),
     case ram_node:members() of
         Members when is_list(Members) -> names(Members);
         _ -> ram_node:no_cluster()

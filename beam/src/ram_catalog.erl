@@ -162,7 +162,7 @@ read_guarded(Kind, #options{table = Table} = Options) ->
                     #options{barrier = skipped} -> Options;
                     _ -> ram_data:catch_up(Kind, Options)
                 end,
-            Deadline = ram_deadline:in(Timeout),
+            Deadline = ram_bootstrap_delay:deadline(Timeout),
             {Stored, Guard} = ram_node:read_for_update(Kind, ?CATALOG, Key, Barrier, Deadline),
             {Stored, Current#options{guard = Guard, timeout = ram_deadline:left(Deadline)}}
     end.
@@ -193,14 +193,16 @@ expect(_, Options) ->
 
 %% A read that fails as the call would, and adds no conflict to a transaction.
 peek(Kind, Table, Key, #options{reads = Mode, barrier = Barrier, timeout = Timeout} = Options) ->
-    Deadline = ram_deadline:in(Timeout),
-    Stored =
-        case ram_transaction:is_running() of
-            true -> ram_transaction:peek(Table, Key);
-            false when Kind =:= read, Mode =:= now -> element(1, ram_node:read_now(Table, Key));
-            false -> element(1, ram_node:read(Kind, Table, Key, Barrier, Deadline))
-        end,
-    {Stored, Options#options{timeout = ram_deadline:left(Deadline)}}.
+    case ram_transaction:is_running() of
+        true ->
+            {ram_transaction:peek(Table, Key), Options};
+        false when Kind =:= read, Mode =:= now ->
+            {element(1, ram_node:read_now(Table, Key)), Options};
+        false ->
+            Deadline = ram_bootstrap_delay:deadline(Timeout),
+            {Stored, _} = ram_node:read(Kind, Table, Key, Barrier, Deadline),
+            {Stored, Options#options{timeout = ram_deadline:left(Deadline)}}
+    end.
 
 %% @doc For the calls of `ram', whose keys have one value each.
 -spec refuse_bag(ram_options:t()) -> ram_options:t().

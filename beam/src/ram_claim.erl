@@ -76,7 +76,7 @@ acquire(Table, Name, Holder, OnLoss, Wait, Mark, Before) ->
                    mark = Mark, deadline = ram_deadline:in(0)},
     case Wait of
         no_wait ->
-            {_, Barrier} = read_holder(Table, Key, Before, ram_deadline:in(?DEFAULT_TIMEOUT_MS)),
+            {_, Barrier} = read_holder(Table, Key, Before, ram_bootstrap_delay:deadline(default)),
             start_keeper(Claim#claim{barrier = Barrier});
         Deadline ->
             Start = fun() -> start_keeper(Claim#claim{deadline = Deadline}) end,
@@ -132,7 +132,7 @@ ask(Keeper, Request, IfGone) ->
 %% would use up all its restarts on a named process whose start fails at once.
 -spec lookup(binary(), term()) -> pid() | undefined.
 lookup(Table, Name) ->
-    Deadline = ram_deadline:in(?DEFAULT_TIMEOUT_MS),
+    Deadline = ram_bootstrap_delay:deadline(default),
     case read_holder(Table, key(Name), none, Deadline) of
         {undefined, Barrier} ->
             case ram_sandbox:sees_shared_name(Table, Name) of
@@ -146,7 +146,7 @@ lookup(Table, Name) ->
 %% @doc Returns the names that have a holder, of the caller's sandbox if it is in one.
 -spec names(binary()) -> [term()].
 names(Table) ->
-    Barrier = ram_node:barrier(read, none, ram_deadline:in(?DEFAULT_TIMEOUT_MS)),
+    Barrier = ram_node:barrier(read, none, ram_bootstrap_delay:deadline(default)),
     ram_sandbox:visible_names(names(Table, ram_range:hashed(), Barrier)).
 
 names(Table, Range, Barrier) ->

@@ -8,7 +8,7 @@
 
 -export([create_table/0, start_link/0]).
 -export([await/1, enter/0, direct/2, leave/0, is_out/0, failure/0]).
--export([await_ready/1, is_overdue/0, when_full/0]).
+-export([await_quietly/1, await_ready/1, is_overdue/0, when_full/0]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2, terminate/2]).
 
 -record(state, {
@@ -47,6 +47,14 @@ start_link() ->
 %% @doc Waits until the node serves. `out': it will not, unless an operator takes it in.
 -spec await(ram_deadline:t()) -> ok | timeout | out.
 await(Deadline) ->
+    case await_quietly(Deadline) of
+        timeout -> note_overdue();
+        Result -> Result
+    end.
+
+%% @doc Like {@link await/1}, but a timeout does not count for {@link is_overdue/0}.
+-spec await_quietly(ram_deadline:t()) -> ok | timeout | out.
+await_quietly(Deadline) ->
     case ram_node:status() of
         #{state := ok} ->
             ok;
@@ -54,7 +62,7 @@ await(Deadline) ->
             try
                 gen_server:call(?MODULE, {await, Deadline}, ram_deadline:left(Deadline))
             catch
-                exit:{timeout, _} -> note_overdue();
+                exit:{timeout, _} -> timeout;
                 exit:_ -> out
             end
     end.
@@ -147,6 +155,7 @@ when_full() ->
 init([]) ->
     process_flag(trap_exit, true),
     ok = net_kernel:monitor_nodes(true, [{node_type, all}]),
+    _ = ram_node:status() =:= stopped andalso ram_bootstrap_delay:set(not_begun),
     Now = ram_deadline:in(0),
     State = #state{identity = ram_config:identity(), directed_until = Now, next_survey = Now},
     case ram_config:check() of
@@ -234,6 +243,7 @@ started(ok, State) ->
     Join = ram_config:join(),
     case set_first_list(Join) of
         ok ->
+            _ = begin_delay(),
             {ok, State#state{identity = ram_config:identity(), list = Join, founders = none}};
         Failure ->
             _ = ram_nif:stop(),
@@ -300,8 +310,14 @@ follow_identity(_, State) ->
 
 tick(State) ->
     Status = stay_out_if_failed(ram_node:status()),
-    _ = [ram_cluster_age:note_serving() || #{state := ok} <- [Status]],
+    ok = note_serving(Status),
     rearm(start_survey(Status, answer_waiters(Status, follow_identity(Status, State)))).
+
+note_serving(#{state := ok}) ->
+    ok = ram_bootstrap_delay:set(over),
+    ram_cluster_age:note_serving();
+note_serving(_) ->
+    ok.
 
 %% The node has stopped by itself, and has logged the error in its data directory.
 stay_out_if_failed({error, unavailable, Refusal}) ->
@@ -374,7 +390,7 @@ on_survey(Survey, #state{directed_until = DirectedUntil} = State) ->
             State
     end.
 
-%% Founders wait a moment, because the connections to an existing cluster may be under way.
+%% Founders wait, because discovery may not yet have connected them to an existing cluster.
 follow({join, List}, State) ->
     set_list(List, State#state{founders = none});
 follow({bootstrap, List}, #state{founders = {List, From}} = State) ->
@@ -383,10 +399,14 @@ follow({bootstrap, List}, #state{founders = {List, From}} = State) ->
         false -> State
     end;
 follow({bootstrap, List}, State) ->
-    From = ram_deadline:in(ram_config:bootstrap_delay()),
-    follow({bootstrap, List}, State#state{founders = {List, From}});
+    follow({bootstrap, List}, State#state{founders = {List, begin_delay()}});
 follow(wait, State) ->
     set_list(ram_config:join(), State#state{founders = none}).
+
+begin_delay() ->
+    End = ram_deadline:in(ram_config:bootstrap_delay()),
+    ok = ram_bootstrap_delay:set(End),
+    End.
 
 set_list(List, #state{list = List} = State) ->
     State;

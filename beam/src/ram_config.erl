@@ -8,6 +8,8 @@
 
 -include("ram.hrl").
 
+%% DNSCluster and libcluster look for nodes every 5 s. One more second is for the connection.
+-define(BOOTSTRAP_DELAY_MS, 6000).
 -define(COOKIE_CHARS_MIN, 20).
 %% The rest is for the VM, for the log, and for a snapshot that arrives beside the data.
 -define(MEMORY_SHARE, 4).
@@ -97,7 +99,7 @@ expect() ->
 join() -> [text(Address) || Address <- application:get_env(ram, join, [])].
 
 -spec bootstrap_delay() -> non_neg_integer().
-bootstrap_delay() -> application:get_env(ram, bootstrap_delay, 1000).
+bootstrap_delay() -> application:get_env(ram, bootstrap_delay, ?BOOTSTRAP_DELAY_MS).
 
 %% @doc How long a supervisor that has lost its name may take to stop. The node tells holders at
 %% least a fifth of `failover_after' before their names are free, and this is half of that.

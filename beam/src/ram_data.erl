@@ -209,4 +209,4 @@ fence(#options{barrier = Barrier} = Options) ->
     ram_node:has_passed(Barrier) orelse ram_node:fence(deadline(Options)).
 
 deadline(#options{timeout = Timeout}) ->
-    ram_deadline:in(Timeout).
+    ram_bootstrap_delay:deadline(Timeout).

@@ -19,8 +19,11 @@ new(Table, Options) when is_atom(Table), length(Options) >= 0 ->
                          "count from 1, as keypos does", At),
     Ensure = fun() -> ensure(Table, Type, At) end,
     ok = case ram_transaction:is_running() of
-             true -> Ensure();
-             false -> ram_node:retry_for_quorum(Ensure, ram_deadline:in(?QUORUM_WAIT_MS))
+             true ->
+                 Ensure();
+             false ->
+                 ok = ram_bootstrap_delay:await(),
+                 ram_node:retry_for_quorum(Ensure, ram_deadline:in(?QUORUM_WAIT_MS))
          end,
     Name = stored_name(Table),
     ok = ram_transaction:after_commit(fun() -> ram_ets_indexes:add(Name, Indexed) end),

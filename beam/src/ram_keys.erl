@@ -281,7 +281,7 @@ watch_table(Options) ->
     end).
 
 start_watch(#options{timeout = Timeout} = Options, Start) ->
-    Deadline = ram_deadline:in(Timeout),
+    Deadline = ram_bootstrap_delay:deadline(Timeout),
     Try = fun() ->
         Start(describe(read, Options#options{reads = lease, timeout = ram_deadline:left(Deadline)}))
     end,

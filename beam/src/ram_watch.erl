@@ -111,7 +111,8 @@ forget(Ref) ->
 
 init(Subscriber, Ref, Key, #options{table = Table, timeout = Timeout} = Options) ->
     _ = monitor(process, Subscriber),
-    try ram_node:watch(Table, Key, Options#options.barrier, ram_deadline:in(Timeout)) of
+    Deadline = ram_bootstrap_delay:deadline(Timeout),
+    try ram_node:watch(Table, Key, Options#options.barrier, Deadline) of
         Watch ->
             true = ets:insert(?RELAYS, {Ref, start_guard(Subscriber, Ref), self()}),
             Subscriber ! {Ref, started},
