@@ -8,7 +8,7 @@
 -define(ROWS, 20000).
 
 waits(Milliseconds) ->
-    Vms = ram_test_vm:start_all([a, b, c], #{expect => 3}),
+    Vms = ram_test_vm:start_all([a, b, c], ram_test_vm:expect(3)),
     ram_test_vm:connect(Vms),
     ram_test_vm:on_all(Vms, fun ram:start/0),
     ram_test_vm:await_members(Vms),

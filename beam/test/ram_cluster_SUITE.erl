@@ -7,7 +7,7 @@
 
 -import(ram_test, [eventually/1]).
 -import(ram_test_vm, [start/2, start_all/2, name/1, call/2, call/4, on_all/2, connect/1,
-                      await_members/1, kill/1]).
+                      await_members/1, kill/1, expect/1]).
 
 all() ->
     [the_calls_of_ram_0_5_manage_a_cluster, nodes_that_connect_late_form_one_cluster,
@@ -29,11 +29,7 @@ all() ->
      every_way_out_of_a_fun_has_read_current_data].
 
 end_per_testcase(_, _) ->
-    [catch peer:stop(Pid) || Pid <- processes(), is_peer(Pid)],
-    ok.
-
-is_peer(Pid) ->
-    proc_lib:translate_initial_call(Pid) =:= {peer, init, 1}.
+    ram_test_vm:stop_all().
 
 status(Vm) ->
     call(Vm, fun ram:status/0).
@@ -79,7 +75,7 @@ the_calls_of_ram_0_5_manage_a_cluster(_) ->
     ?assertEqual(undefined, call(B, ram, get, ["key"])).
 
 every_way_out_of_a_fun_has_read_current_data(_) ->
-    Vms = start_all([a, b, c], #{expect => 3}),
+    Vms = start_all([a, b, c], expect(3)),
     connect(Vms),
     on_all(Vms, fun ram:start/0),
     await_members(Vms),
@@ -109,7 +105,7 @@ every_way_out_of_a_fun_has_read_current_data(_) ->
     ?assertEqual([], call(Follower, Stale)).
 
 nodes_that_connect_late_form_one_cluster(_) ->
-    [A, B | _] = Vms = start_all([a, b, c, d], #{expect => 3}),
+    [A, B | _] = Vms = start_all([a, b, c, d], expect(3)),
     on_all(Vms, fun ram:start/0),
     connect([A, B]),
     ?assertError(noproc, call(A, ram, put, [key, lost, #{timeout => 500}])),
@@ -125,7 +121,7 @@ nodes_that_connect_late_form_one_cluster(_) ->
     ?assertEqual([1, 1, 1, 1], on_all(Vms, fun() -> ram:get(key) end)).
 
 fewer_voters_than_expected_are_noted(_) ->
-    [A, B, C] = Vms = start_all([a, b, c], #{expect => 3}),
+    [A, B, C] = Vms = start_all([a, b, c], expect(3)),
     HasNote = fun() -> lists:member(few_voters, map_get(health_codes, status(A))) end,
     ok = call(A, ram, start_cluster, [name([A, B])]),
     ?assert(HasNote()),
@@ -134,7 +130,7 @@ fewer_voters_than_expected_are_noted(_) ->
     eventually(fun() -> not HasNote() end).
 
 a_rolling_deploy_under_new_names_keeps_the_data(_) ->
-    Settings = #{expect => 2},
+    Settings = expect(2),
     {Old, New} = lists:split(3, start_all([a, b, c, d, e, f], Settings)),
     connect(Old),
     on_all(Old, fun ram:start/0),
@@ -159,7 +155,7 @@ data_dir(Name, Config) ->
 data_dirs_survive_a_kill_of_all_nodes(Config) ->
     Start = fun() ->
         Vms = ram_test:parallel(
-                [fun() -> start(Name, #{expect => 3, data_dir => data_dir(Name, Config)})
+                [fun() -> start(Name, (expect(3))#{data_dir => data_dir(Name, Config)})
                  end || Name <- [a, b, c]]),
         connect(Vms),
         on_all(Vms, fun ram:start/0),
@@ -335,7 +331,7 @@ restart_server_does_not_wait_for_nodes_that_are_not_running(Config) ->
     await_members(Vms).
 
 no_bootstrap_keeps_an_empty_directory_waiting(Config) ->
-    Vm = start(a, #{expect => 1, data_dir => data_dir(missing, Config), no_bootstrap => true}),
+    Vm = start(a, (expect(1))#{data_dir => data_dir(missing, Config), no_bootstrap => true}),
     ok = call(Vm, fun ram:start/0),
     eventually(fun() ->
         string:find(map_get(waiting_for, status(Vm)), "no_bootstrap") =/= nomatch
@@ -366,7 +362,7 @@ two_clusters_are_reported_and_never_merged(_) ->
     connect([A, B, C]),
     Alarm = {ram_other_cluster, [name(B)]},
     eventually(fun() -> lists:member(Alarm, call(A, fun alarm_handler:get_alarms/0)) end),
-    #{other_clusters := Others, health := ok, health_codes := Codes} = status(A),
+    #{other_clusters := Others, health := degraded, health_codes := Codes} = status(A),
     ?assertEqual({[name(B)], true}, {Others, lists:member(other_cluster, Codes)}),
     %% A new node does not wait for silent addresses, which may be dead. So it joins one cluster if
     %% the other answers late, and then the test starts it again.
@@ -403,7 +399,7 @@ no_cluster_is_started_beside_a_paused_member(_) ->
     ?assertEqual(value, call(B, ram, get, [key])).
 
 a_survivor_recovers(_) ->
-    [A, B] = start_all([a, b], #{expect => 2}),
+    [A, B] = start_all([a, b], expect(2)),
     ok = call(A, ram, start_cluster, [name([A, B])]),
     ok = call(A, ram, put, [key, value]),
     kill(B),
@@ -420,7 +416,7 @@ a_survivor_recovers(_) ->
     {error, {refused, Advice}} = call(A, fun ram:recover/0),
     ?assert(string:find(Advice, "ram:recover(#{others_are_dead => true})") =/= nomatch, Advice),
     {ok, _} = call(A, ram, recover, [#{others_are_dead => true}]),
-    Again = start(b, #{expect => 2}),
+    Again = start(b, expect(2)),
     connect([A, Again]),
     ok = call(Again, fun ram:start/0),
     await(Again),
@@ -474,7 +470,7 @@ collect_warnings(Vm) ->
     ok = call(Vm, logger, add_primary_filter, [test, {Collect, []}]).
 
 check_warnings(Settings) ->
-    Vms = ram_test:parallel([fun() -> start(Name, (Settings(Name))#{expect => 3}) end
+    Vms = ram_test:parallel([fun() -> start(Name, maps:merge(Settings(Name), expect(3))) end
                              || Name <- [a, b, c]]),
     lists:foreach(fun collect_warnings/1, Vms),
     connect(Vms),
@@ -521,7 +517,7 @@ misses_a_member(Vm) ->
     length(Members) =:= 2 orelse lists:member(voter_unreachable, Codes).
 
 one_fill_serves_all_nodes_of_a_full_cache(_) ->
-    [A | Others] = Vms = start_all([a, b, c], #{expect => 3, max_memory => 8 bsl 20}),
+    [A | Others] = Vms = start_all([a, b, c], (expect(3))#{max_memory => 8 bsl 20}),
     connect(Vms),
     on_all(Vms, fun ram:start/0),
     await_members(Vms),
@@ -548,7 +544,7 @@ one_fill_serves_all_nodes_of_a_full_cache(_) ->
 %% The value is larger than the buffers of a connection. A send of it to a paused node blocks until
 %% Erlang distribution gives that node up.
 a_paused_waiter_does_not_block_a_fill(_) ->
-    Vms = start_all([a, b, c], #{expect => 3, max_memory => 8 bsl 20}),
+    Vms = start_all([a, b, c], (expect(3))#{max_memory => 8 bsl 20}),
     connect(Vms),
     on_all(Vms, fun ram:start/0),
     await_members(Vms),
@@ -568,8 +564,8 @@ a_paused_waiter_does_not_block_a_fill(_) ->
     try ?assertEqual({15 bsl 20, true, []}, call(A, Fill)) after kill(Paused) end.
 
 distribution_may_start_after_the_application(_) ->
-    A = start(a, #{expect => 2}),
-    Late = ram_test_vm:start_undistributed(#{expect => 2}),
+    A = start(a, expect(2)),
+    Late = ram_test_vm:start_undistributed(expect(2)),
     on_all([A, Late], fun ram:start/0),
     ?assertError(noproc, call(Late, ram, put, [key, lost, #{timeout => 100}])),
     Name = list_to_atom("late_" ++ os:getpid() ++ "@127.0.0.1"),
@@ -611,8 +607,8 @@ names_survive_the_start_of_distribution(_) ->
 a_non_voting_node_is_no_founder_and_adopts_the_limit(_) ->
     Limit = 1 bsl 40,
     %% Its name sorts first, so discovery would choose it as the founder.
-    Guest = start(a, #{expect => 1, non_voting => true}),
-    Server = start(b, #{expect => 1, max_memory => Limit}),
+    Guest = start(a, (expect(1))#{non_voting => true}),
+    Server = start(b, (expect(1))#{max_memory => Limit}),
     Vms = [Guest, Server],
     connect(Vms),
     on_all(Vms, fun ram:start/0),

@@ -7,9 +7,7 @@
 
 -compile([export_all, nowarn_export_all]).
 
--include_lib("stdlib/include/assert.hrl").
-
--define(PATIENCE_MS, 90000).
+-import(ram_test_release, [ask/3, await/2, stop/1, unique/1]).
 
 all() ->
     case is_long() of
@@ -30,7 +28,7 @@ end_per_suite(_) ->
     ok.
 
 end_per_testcase(_, _) ->
-    [io:format("~w: ~s~n", [Port, Line]) || {Port, {data, {_, Line}}} <- ram_test:messages()].
+    ram_test_release:print_output().
 
 one_deploy_of_each_kind(Config) ->
     deploy([fun roll/1, fun roll_and_rename/1, fun replace/1], 3, Config).
@@ -86,9 +84,6 @@ replace_one_by_one(Blue) ->
 on_new_volume(Node) ->
     Node#{name => unique("app"), volume => unique("volume")}.
 
-unique(Prefix) ->
-    Prefix ++ integer_to_list(erlang:unique_integer([positive, monotonic])).
-
 start(Nodes) ->
     Started = [Node#{port => open(Node)} || Node <- Nodes],
     [await(Node, "ready") || Node <- Started],
@@ -100,35 +95,7 @@ open(#{command := [Program | Arguments], folder := Folder, name := Name} = Node)
     Environment = [{"ERL_ZFLAGS", lists:flatten(Settings)}, {"RELEASE_DISTRIBUTION", "none"},
                    {"RELEASE_COOKIE", "test"}, {"LEDGER", "ledger"},
                    {"WORKERS", case is_long() of true -> "8"; false -> "1" end}],
-    open_port({spawn_executable, Program}, [{args, Arguments}, {env, Environment}, {cd, Folder},
-                                            {line, 10000}, stderr_to_stdout, exit_status]).
-
-stop(Nodes) ->
-    Pids = [[" ", integer_to_list(Pid)]
-            || #{port := Port} <- Nodes, {os_pid, Pid} <- [erlang:port_info(Port, os_pid)]],
-    "" = os:cmd(lists:flatten(["kill -TERM" | Pids])),
-    [?assertEqual({exit_status, 0}, await(Node, exit)) || Node <- Nodes].
-
-ask(#{port := Port} = Node, Question, Answer) ->
-    true = port_command(Port, [Question, $\n]),
-    await(Node, Answer).
-
-%% Returns the rest of the node's next line with this prefix. All other lines go to the test's log.
-await(#{port := Port, name := Name} = Node, Prefix) ->
-    receive
-        {_, {data, {_, "failed " ++ Details}}} ->
-            ct:fail("a call failed: ~ts", [Details]);
-        {Port, {data, {_, Line}}} ->
-            case is_list(Prefix) andalso string:prefix(Line, Prefix) of
-                Rest when is_list(Rest) -> Rest;
-                _ -> io:format("~w: ~s~n", [Port, Line]), await(Node, Prefix)
-            end;
-        {Port, Exit} when Prefix =:= exit ->
-            Exit;
-        {Port, Exit} ->
-            ct:fail("~s has ended with ~w", [Name, Exit])
-    after ?PATIENCE_MS -> ct:fail("~s did not reach ~p", [Name, Prefix])
-    end.
+    ram_test_release:open(Program, Arguments, Environment, Folder).
 
 %% Releases. Both boot in embedded mode. These return the command that starts one.
 
@@ -152,21 +119,4 @@ otp_release(Folder) ->
     [os:find_executable("erl"), "-noshell", "-mode", "embedded", "-boot", Boot].
 
 mix_release(Folder) ->
-    Root = os:getenv("RAM_SOURCE_DIR"),
-    ok = file:write_file(filename:join(Folder, "mix.exs"), ["
-        defmodule Service.MixProject do
-          use Mix.Project
-          def project, do: [app: :service, version: \"1.0.0\", deps: [ram: [path: \"", Root, "\"]]]
-          def application, do: [mod: {:ram_test_service, []}]
-        end"]),
-    ok = filelib:ensure_path(filename:join(Folder, "src")),
-    {ok, _} = file:copy(filename:join(Root, "beam/test/ram_test_service.erl"),
-                        filename:join(Folder, "src/ram_test_service.erl")),
-    Nif = filename:join(code:priv_dir(ram), "ram_nif.so"),
-    {ok, Library} = file:read_file(Nif),
-    Output = os:cmd(io_lib:format("cd '~ts' && RAM_NIF='~ts' RAM_NIF_SHA256=~s MIX_ENV=prod "
-                                  "MIX_HOME=home mix release --path built",
-                                  [Folder, Nif, binary:encode_hex(crypto:hash(sha256, Library))])),
-    Program = filename:join(Folder, "built/bin/service"),
-    ?assert(filelib:is_regular(Program), Output),
-    [Program, "start"].
+    [ram_test_release:build(Folder, ":ram_test_service", "ram_test_service.erl"), "start"].

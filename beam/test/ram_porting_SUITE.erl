@@ -13,7 +13,7 @@ all() ->
      the_limit_holds_on_all_nodes, a_token_expires_without_its_vm].
 
 init_per_suite(Config) ->
-    Vms = ram_test_vm:start_all([a, b, c], #{expect => 3}),
+    Vms = ram_test_vm:start_all([a, b, c], ram_test_vm:expect(3)),
     ram_test_vm:connect(Vms),
     Folder = proplists:get_value(priv_dir, Config),
     on_all(Vms, fun() -> ok = file:set_cwd(Folder), ram:start() end),

@@ -280,7 +280,7 @@ a_restart_from_disk(Config) ->
     Start = fun() ->
         Vms = ram_test:parallel([fun() ->
             Folder = filename:join(proplists:get_value(priv_dir, Config), Name),
-            ram_test_vm:start(Name, #{expect => 3, data_dir => Folder})
+            ram_test_vm:start(Name, (ram_test_vm:expect(3))#{data_dir => Folder})
         end || Name <- [d, e, f]]),
         ram_test_vm:connect(Vms),
         on_all(Vms, fun ram:start/0),

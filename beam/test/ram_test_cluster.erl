@@ -17,7 +17,7 @@ stop() ->
     ram_test_proxy:stop(Proxy).
 
 start_vm(Name, Proxy, Settings) ->
-    Vm = ram_test_vm:start(Name, Settings#{expect => 3}),
+    Vm = ram_test_vm:start(Name, maps:merge(Settings, ram_test_vm:expect(3))),
     ok = call(Vm, application, set_env, [[{ram, ram_test_proxy:settings(Proxy, os_pid(Vm))}]]),
     ok = call(Vm, fun ram:start/0),
     Vm#{short_name => Name}.

@@ -7,6 +7,8 @@
 init(_Id, _Options) ->
     {ok, none}.
 
+on_tc_fail(Suite, {Case, _Group}, Reason, State) ->
+    on_tc_fail(Suite, Case, Reason, State);
 on_tc_fail(Suite, Case, Reason, State) ->
     io:format(user, "~tP~nagain: RAM_SEED=~s ./test --only ~w.~w~n",
               [Reason, 40, os:getenv("RAM_SEED"), Suite, Case]),

@@ -3,6 +3,7 @@
 -module(ram_test_vm).
 
 -export([start/2, start/3, start_all/2, start_undistributed/1, stop/1, signal/2, kill/1]).
+-export([expect/1, stop_all/0, terminate/1]).
 -export([name/1, os_pid/1, call/2, call/4, on_all/2, connect/1, await_members/1, leader_first/1]).
 
 -define(CALL_TIMEOUT_MS, 90000).
@@ -14,6 +15,10 @@ start(Name, Settings) ->
 start(Name, Settings, Environment) ->
     Unique = list_to_atom(lists:concat([Name, "_", os:getpid()])),
     boot(#{name => Unique, host => "127.0.0.1", longnames => true, env => Environment}, Settings).
+
+%% The settings for a bootstrap as soon as that many VMs are connected.
+expect(Count) ->
+    #{expect => Count, bootstrap_delay => 0}.
 
 start_all(Names, Settings) ->
     ram_test:parallel([fun() -> start(Name, Settings) end || Name <- Names]).
@@ -34,12 +39,22 @@ boot(Naming, Settings) ->
 stop(Vms) ->
     lists:foreach(fun(#{peer := Peer}) -> catch peer:stop(Peer) end, Vms).
 
+stop_all() ->
+    stop([#{peer => Pid} || Pid <- processes(),
+                            proc_lib:translate_initial_call(Pid) =:= {peer, init, 1}]).
+
 signal(Signal, #{os_pid := Pid}) ->
     "" = os:cmd("kill -" ++ Signal ++ " " ++ Pid).
 
-kill(#{peer := Peer} = Vm) ->
+kill(Vm) ->
+    end_by("KILL", Vm).
+
+terminate(Vm) ->
+    end_by("TERM", Vm).
+
+end_by(Signal, #{peer := Peer} = Vm) ->
     Monitor = monitor(process, Peer),
-    signal("KILL", Vm),
+    signal(Signal, Vm),
     receive {'DOWN', Monitor, _, _, _} -> ok end.
 
 name(Vms) when is_list(Vms) -> lists:sort([name(Vm) || Vm <- Vms]);

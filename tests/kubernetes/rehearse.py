@@ -24,7 +24,7 @@ SEEDS = range(1, 9)
 ENTRYPOINT = """#!/bin/sh
 sleep 8
 exec erl +S 1 +sbwt none +sbwtdcpu none +sbwtdio none -noinput -name "$RELEASE_NODE" \\
-  -setcookie "$RELEASE_COOKIE" -pa /app /app/ram/ebin -ram expect 2 bootstrap_delay 10000 -s app
+  -setcookie "$RELEASE_COOKIE" -pa /app /app/ram/ebin -ram expect 2 -s app
 """
 
 
