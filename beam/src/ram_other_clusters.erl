@@ -66,7 +66,8 @@ update(Own, Survey, Reports) ->
     %% A recovery changes the cluster's id, so the last result stands until this node serves again.
     case lists:member({node(), Own, true}, Members) of
         true ->
-            Others = [Node || {Node, Cluster, _} <- Members, between(Own, Cluster, Verdicts) =/= []],
+            Others = [Node || {Node, Cluster, _} <- Members,
+                              between(Own, Cluster, Verdicts) =/= []],
             report(Others, lists:keymember(Own, 2, Verdicts));
         false ->
             ok

@@ -22,6 +22,7 @@ groups() ->
        a_pair_survives_kills_and_keeps_its_age, the_guides_loop_recovers_a_standby]}].
 
 init_per_group(_, Config) ->
+    persistent_term:put({?MODULE, elixir}, os:cmd("elixir -e 'IO.write(:code.lib_dir(:elixir))'")),
     Config.
 
 end_per_group(_, _) ->
@@ -29,6 +30,9 @@ end_per_group(_, _) ->
 
 status(Vm) ->
     call(Vm, fun ram:status/0).
+
+has_code(Code, Vm) ->
+    lists:member(Code, map_get(health_codes, status(Vm))).
 
 await(Vm) ->
     ok = call(Vm, ram, await, [30000]).
@@ -107,10 +111,8 @@ the_age_outlasts_a_recovery_and_a_rollout(_) ->
     connect([Old, Young]),
     check_verdict([Old], Young),
     ?assertEqual([old, young], on_all([Old, Young], fun() -> ram:get(key) end)),
-    code:which('Elixir.Ram') =:= non_existing orelse begin
-        load_elixir(Young),
-        ?assertMatch({error, {other_cluster, _}}, call(Young, 'Elixir.Ram', start_link, [0]))
-    end,
+    load_elixir(Young),
+    ?assertMatch({error, {other_cluster, _}}, call(Young, 'Elixir.Ram', start_link, [0])),
     terminate(Old),
     await(Young),
     ?assertMatch(#{health := ok, other_clusters := []}, status(Young)).
@@ -174,7 +176,7 @@ a_stop_beside_a_dead_voter_keeps_the_quorum(_) ->
     [Stopped, Killed, Last] = leader_first(bootstrap([three1, three2, three3], #{expect => 2})),
     ok = call(Last, ram, put, [key, 1]),
     kill(Killed),
-    eventually(fun() -> lists:member(voter_unreachable, map_get(health_codes, status(Stopped))) end),
+    eventually(fun() -> has_code(voter_unreachable, Stopped) end),
     terminate(Stopped),
     ?assertEqual(2, call(Last, ram, incr, [key, 1])),
     ?assertEqual(2, call(start_beside([Last], three4, #{expect => 2}), ram, get, [key])).
@@ -205,6 +207,7 @@ a_pair_survives_kills_and_keeps_its_age(_) ->
     First = [Vm#{short_name => Name}
              || {Vm, Name} <- lists:zip(bootstrap(Names, #{expect => 2}), Names)],
     [Young] = bootstrap([beside_pair], #{}),
+    lists:foreach(fun start_recovery_loop/1, First),  % it must not get ahead of the pair
     Last = lists:foldl(fun kill_and_restart/2, First, [leader, follower, follower, leader]),
     connect([Young | Last]),
     check_verdict(Last, Young).
@@ -212,7 +215,10 @@ a_pair_survives_kills_and_keeps_its_age(_) ->
 %% The victim writes until it is killed, and the survivor's VM counts the acknowledgements.
 kill_and_restart(Role, Pair) ->
     [#{short_name := Name} = Victim, Survivor] =
-        case Role of leader -> leader_first(Pair); follower -> lists:reverse(leader_first(Pair)) end,
+        case Role of
+            leader -> leader_first(Pair);
+            follower -> lists:reverse(leader_first(Pair))
+        end,
     Before = call(Survivor, ram, incr, [count, 1]),
     Note = fun(Count) -> erpc:call(name(Survivor), persistent_term, put, [acknowledged, Count]) end,
     Acknowledged = fun() -> call(Survivor, persistent_term, get, [acknowledged, 0]) end,
@@ -243,23 +249,27 @@ the_guides_loop_recovers_a_standby(_) ->
     Standby = start_beside([Voter], standby, #{expect => 1}),
     await_members([Voter, Standby]),
     ok = call(Standby, ram, put, [key, value]),
-    load_elixir(Standby),
-    {match, [Code]} = re:run(ram_test:page("embedding/beam.md"), "^defmodule MyApp.Recovery .*?^end$",
-                             [multiline, dotall, {capture, first, binary}]),
-    call(Standby, fun() ->
-        [{Module, _}] = 'Elixir.Code':compile_string(Code),
-        {ok, Supervisor} = 'Elixir.Supervisor':start_link([Module], [{strategy, one_for_one}]),
-        unlink(Supervisor)
-    end),
+    start_recovery_loop(Standby),
     kill(Voter),
     eventually(fun() -> map_get(state, status(Standby)) =:= no_quorum end),
-    ?assertNot(lists:member(restarted_empty, map_get(health_codes, status(Standby)))),
+    ?assertNot(has_code(restarted_empty, Standby)),
     Restarted = start_beside([Standby], voter, #{expect => 1}),
     ct:log("served ~b ms after the restart", [milliseconds(fun() -> await(Restarted) end)]),
     ?assertEqual(value, call(Restarted, ram, get, [key])),
     ?assert(map_get(revision, status(Restarted)) >= 1 bsl 40).
 
+start_recovery_loop(Vm) ->
+    load_elixir(Vm),
+    Guide = ram_test:page("embedding/beam.md"),
+    {match, [Code]} = re:run(Guide, "^defmodule MyApp.Recovery .*?^end$",
+                             [multiline, dotall, {capture, first, binary}]),
+    call(Vm, fun() ->
+        [{Module, _}] = 'Elixir.Code':compile_string(Code),
+        {ok, Supervisor} = 'Elixir.Supervisor':start_link([Module], [{strategy, one_for_one}]),
+        unlink(Supervisor)
+    end).
+
 load_elixir(Vm) ->
-    Folder = os:cmd("elixir -e 'IO.write(:code.lib_dir(:elixir))'"),
+    Folder = persistent_term:get({?MODULE, elixir}),
     true = call(Vm, code, add_path, [filename:join(Folder, "ebin")]),
     {ok, _} = call(Vm, application, ensure_all_started, [elixir]).
