@@ -56,7 +56,8 @@
                      max_queue => pos_integer()}.
 %% `table' defaults to `<<"0">>', and `timeout' to 5000 ms. `ttl' is the lifetime of a written key
 %% in milliseconds. `reads => stale' reads what this node has, without waiting. `max_queue' is for
-%% {@link watch/2}. A call ignores the options that do not concern it.
+%% {@link watch/2}. A call ignores the options that do not concern it. At a node that has just
+%% started, the default timeout begins when `bootstrap_delay' ends.
 
 -type error() :: noproc
                | {timeout, {ram, node()}}
@@ -168,10 +169,14 @@ subcluster_nodes() ->
 %% @doc Waits until this node serves reads and writes. Fails at once if the application is not
 %% running or the node was taken out. A new node of a durable cluster also waits until it has saved
 %% its first snapshot, because until then it cannot take the vote of a node that stops.
--spec await(timeout()) -> ok | {error, timeout}.
+%%
+%% It also waits while a connected node is in an older cluster, and then fails with `other_cluster'.
+%% A VM with distribution bootstraps only after `bootstrap_delay', so at boot allow at least 7 s.
+-spec await(timeout()) -> ok | {error, timeout | other_cluster}.
 await(Timeout) ->
     case ram_cluster:await_ready(ram_deadline:in(ram_options:timeout(Timeout))) of
         ok -> ok;
+        other_cluster -> {error, other_cluster};
         _ -> {error, timeout}
     end.
 
@@ -457,7 +462,7 @@ unregister_name(Name) ->
 %% Only the node of a process writes its names.
 on_node(Node, Function, Arguments) ->
     try
-        erpc:call(Node, ?MODULE, Function, Arguments, (#options{})#options.timeout)
+        erpc:call(Node, ?MODULE, Function, Arguments, ?DEFAULT_TIMEOUT_MS)
     catch
         error:{exception, Reason, Stack} -> erlang:raise(error, Reason, Stack);
         error:{erpc, _} -> ram_error:timeout(["no answer from ", atom_to_binary(Node)])
@@ -517,4 +522,4 @@ lock(Name, Deadline) ->
     end.
 
 deadline(#options{timeout = Timeout}) ->
-    ram_deadline:in(Timeout).
+    ram_bootstrap_delay:deadline(Timeout).
