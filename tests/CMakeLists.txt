@@ -33,8 +33,10 @@ if(TARGET virtual_machine AND NOT RAM_SANITIZE AND NOT CMAKE_CROSSCOMPILING)
   endforeach()
   ram_unguarded_test(examples NEEDS example_lock example_registry
     COMMAND python3 -B ${PROJECT_SOURCE_DIR}/tests/api/test_examples.py -k lock -k registry)
-  ram_unguarded_test(tutorial NEEDS ram COMMAND python3 -B ${PROJECT_SOURCE_DIR}/tests/docs/test_tutorials.py RedisCli)
-  ram_unguarded_test(three_nodes NEEDS ram COMMAND python3 -B ${PROJECT_SOURCE_DIR}/tests/resp/test_three_nodes.py)
+  ram_unguarded_test(tutorial NEEDS ram
+    COMMAND python3 -B ${PROJECT_SOURCE_DIR}/tests/docs/test_tutorials.py RedisCli)
+  ram_unguarded_test(three_nodes NEEDS ram
+    COMMAND python3 -B ${PROJECT_SOURCE_DIR}/tests/resp/test_three_nodes.py)
   find_program(RAM_ERL erl)
   find_program(RAM_ELIXIR elixir)
   if(RAM_ERL AND RAM_ELIXIR)

@@ -26,7 +26,7 @@ bool votes_in(const Configuration& members, NodeId id) {
 std::string PairChecker::why_no_heal(const Process& process) const {
   const consensus::Replica& replica = *process.replica();
   if (replica.latest().voters() != 2 || !process.is_voter()) return "it is not one of two voters";
-  if (replica.changing()) return "its latest configuration is not committed";
+  if (replica.committed().voters() > 2) return "its latest configuration is not committed";
   if (replica.installing()) return "it is installing a snapshot";
   for (const Server& server : replica.latest().servers) {
     const Process& member = site_.owner_of(server.id);
@@ -87,7 +87,11 @@ void PairChecker::check_heal(const Process& process, const Seen& before) {
     clusters_[process.cluster()].last_vote[site_.owner_of(server.id).options.name] = world.now();
   }
   const std::string heals = process.label() + " heals, although ";
-  if (!votes_in(lost.members, process.place.id()) || lost.members.voters() != 2) {
+  // The second vote need not be committed yet.
+  const bool is_in_pair = lost.members.voters() == 2 && votes_in(lost.members, process.place.id());
+  const bool is_in_new_pair =
+      lost.members.voters() == 1 && lost.members.find(process.place.id()) != nullptr;
+  if (!is_in_pair && !is_in_new_pair) {
     world.fail(heals + "the cluster has committed other voters");
   }
   if (const Process* const partner = site_.find(before.partner)) {

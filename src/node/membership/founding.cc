@@ -70,7 +70,16 @@ void Founding::on_time(Instant now) {
   if (now < next_ask_ || phase_ == Phase::kMember || abandoned_) return;
   ask(now);
   self_.askers.review(now, self_.is_refused);
-  if (phase_ != Phase::kFresh) return tell_members();
+  if (phase_ != Phase::kFresh) {
+    // A member that restarts on another port never answers in its own place.
+    for (const consensus::Server& server : proposal_->members.servers) {
+      const MemberDescription member = described(server.description);
+      if (server.id == self_.id || member.disk || answers_.contains(member.address)) continue;
+      if (self_.is_refused(member.address)) replaced_.insert(server.id);
+    }
+    tell_members();
+    return decide();
+  }
   // With `expect`, only here: every address that is known by now was asked, and what came was read.
   propose_if_all_fresh(now);
   // A joiner is asked too, but soon gets an answer from a member.

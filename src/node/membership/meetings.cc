@@ -9,6 +9,7 @@
 #include "node/membership/askers.h"
 #include "node/membership/description_changes.h"
 #include "node/membership/restart.h"
+#include "node/peer/standby_rotation.h"
 #include "node/persistence/persistence.h"
 #include "node/report/text.h"
 
@@ -26,6 +27,13 @@ bool has_no_directories(const LocalNode& node) {
     return !member || member->disk || member->disk_pending;
   };
   return node.has_replica() && std::ranges::none_of(node.replica().latest().servers, has_directory);
+}
+
+// Standbys leave each other to the voters. But a node that may vote could bootstrap while no voter
+// can ask it, so all members watch it, unless they are too many to be linked with each other.
+bool is_watched(const LocalNode& node, const consensus::Server& member) {
+  return node.peers().needs_link(member) ||
+         (rotating_standbys(node.replica().latest()) == 0 && may_vote(member.description));
 }
 
 }  // namespace
@@ -154,8 +162,13 @@ void Meetings::beat(Instant now, FunctionRef<bool(NodeId member)> is_reachable) 
   std::erase_if(fresh_, [&](const auto& one) { return now - one.second >= kMeetingLifetime; });
   std::set<std::string> unheard = known_addresses();
   for (const consensus::Server& server : node_.replica().latest().servers) {
-    if ((!asks_all && is_reachable(server.id)) || !node_.peers().needs_link(server)) {
-      unheard.erase(node_.peers().address_of(server.id));
+    if (server.id == node_.id()) continue;
+    const std::string address = node_.peers().address_of(server.id);
+    if (!is_watched(node_, server)) {
+      unheard.erase(address);
+    } else if (!asks_all && is_reachable(server.id)) {
+      unheard.erase(address);
+      if (!node_.peers().needs_link(server)) node_.peers().connect(address, Lane::kControl);
     }
   }
   // A link that an alias has shared is dialled again only when it is used.
@@ -172,7 +185,7 @@ void Meetings::beat(Instant now, FunctionRef<bool(NodeId member)> is_reachable) 
 void Meetings::on_link_up(const std::string& address) {
   if (!node_.has_replica()) return;
   const auto is_left_to_voters = [&](const consensus::Server& server) {
-    return !node_.peers().needs_link(server) && node_.peers().address_of(server.id) == address;
+    return !is_watched(node_, server) && node_.peers().address_of(server.id) == address;
   };
   if (std::ranges::any_of(node_.replica().latest().servers, is_left_to_voters)) return;
   if (known_addresses().contains(address)) ask({address});

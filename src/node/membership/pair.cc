@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 
+#include "consensus/entry_log.h"
 #include "node/membership/admission_helpers.h"
 
 namespace ram::node {
@@ -12,6 +13,21 @@ namespace {
 
 std::string_view ip_address_in(std::string_view endpoint) {
   return endpoint.substr(0, endpoint.rfind(':'));
+}
+
+// Whether the latest configuration may be a change from more than two voters, and uncommitted.
+// Those voters may have gone on without this one. After any other change, no leader can be elected,
+// and nothing committed, without both voters of the pair.
+bool may_have_third_voter(const consensus::Replica& replica) {
+  if (!replica.changing()) return false;
+  const consensus::EntryLog& log = replica.log();
+  const LogIndex committed = std::max(replica.commit(), log.offset());
+  for (LogIndex index = committed.next(); index <= log.last(); ++index) {
+    if (log.at(index).kind != consensus::EntryKind::kChange) continue;
+    const auto members = consensus::decode_configuration(log.at(index).payload.view());
+    if (!members || members->voters() > 2) return true;
+  }
+  return replica.committed().voters() > 2;
 }
 
 }  // namespace
@@ -78,8 +94,7 @@ void Pair::on_new_process(const Peer& from, const MemberDescription& described) 
 bool Pair::may_heal() const {
   const consensus::Server* const other = other_voter();
   if (other == nullptr || !is_proved_dead(other->id)) return false;
-  // Under the configuration before, other voters may have gone on without this one.
-  if (node_.replica().changing()) return false;
+  if (may_have_third_voter(node_.replica())) return false;
   // The other voter may have removed this one, and have taken writes alone.
   if (departure_.has_asked_for_removal()) return false;
   return node_.slot().has_data() && !node_.replica().installing() && !node_.machine().shards().self;

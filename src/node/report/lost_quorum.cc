@@ -132,7 +132,7 @@ std::string Reporter::why_no_quorum(Instant now) const {
     if (is_pair(node_.replica().latest())) {
       line +=
           " (a pair heals itself only if a voter restarts under its name and IP address, and "
-          "no change of members was under way)";
+          "no third voter was being removed)";
     }
   }
   if (const std::string other = membership_.meetings().describe_any(now); !other.empty()) {
