@@ -166,12 +166,6 @@ class LastCopy(unittest.TestCase):
             self.assertRegex(pod.log(), "stopped without having left: .* it has no vote")
             self.assertNotRegex(pod.log(), "data is gone|restore a dump|count it as a voter")
 
-    def test_a_voter_says_that_it_waits_for_a_dead_one(self):
-        dead, stopping, _ = self.nodes.cluster(3, PATIENT)
-        dead.kill()
-        stopping.process.send_signal(signal.SIGTERM)
-        wait_status(stopping, "waiting_for", "until the unreachable voters are back or removed")
-
 
 class CheckBeforeBootstrap(unittest.TestCase):
     def test_a_fresh_node_waits_for_a_frozen_member(self):

@@ -180,10 +180,9 @@ class Clusters(WithDirectories):
         first.kill()
         shutil.rmtree(self.directory(first))
         first.start()
-        for node in cluster:
-            wait_code(node, "other-cluster")
+        first.wait_logged("waits for an operator")
+        self.assertEqual(first.status()["cluster"], "")
         stop(first)
-        shutil.rmtree(self.directory(first))
         start(first.told("--join", advised))
         self.assertEqual(ask(first, "GET", "k"), b"old")
         self.assertNotIn("no-join", codes(first))

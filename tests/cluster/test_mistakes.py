@@ -163,15 +163,15 @@ class MemoryOptions(Mistakes):
         wait_note(cluster, "options-differ", present=False)
 
 
-class Leave(Mistakes):
-    DURABLE = False
-
+class Leaving(Mistakes):
     def check_leaves(self, node, stays):
         code, _, error = nodes.run("leave", address_of(node))
         self.assertEqual((code, error), (0, ""))
         self.assertEqual(ask(stays, "SET", "key", "value"), b"OK")
 
-    def test_it_is_refused_until_the_dead_voter_is_evicted(self):
+
+class Leave(Leaving):
+    def test_it_is_refused_until_the_dead_durable_voter_is_evicted(self):
         cluster = self.cluster(3)
         leader = nodes.leader_of(cluster)
         dead, other = (node for node in cluster if node is not leader)
@@ -181,6 +181,10 @@ class Leave(Mistakes):
         nodes.wait_until(lambda: nodes.run("evict", dead.name, address_of(other))[0] == 0,
                          "it is evicted")
         self.check_leaves(other, leader)
+
+
+class LeaveMemoryOnly(Leaving):
+    DURABLE = False
 
     def test_a_standby_takes_the_vote(self):
         cluster = self.cluster(4, "--max-voters", "3")

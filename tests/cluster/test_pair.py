@@ -30,8 +30,6 @@ class Case(clients.Checks, small_clusters.Case):
     def pair(self, role):
         pair = self.nodes.cluster(2)
         wait_voters(pair)
-        # No pair heals during a change of members. This is the last one, and the writes follow it.
-        nodes.soon(lambda: any("registers its watchdog" in node.log() for node in pair))
         for node in pair:
             node.ask("SET", "color", "green")
         return with_role(pair, role)

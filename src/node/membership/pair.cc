@@ -22,12 +22,12 @@ bool may_have_third_voter(const consensus::Replica& replica) {
   if (!replica.changing()) return false;
   const consensus::EntryLog& log = replica.log();
   const LogIndex committed = std::max(replica.commit(), log.offset());
+  size_t changes = 0;
   for (LogIndex index = committed.next(); index <= log.last(); ++index) {
-    if (log.at(index).kind != consensus::EntryKind::kChange) continue;
-    const auto members = consensus::decode_configuration(log.at(index).payload.view());
-    if (!members || members->voters() > 2) return true;
+    if (log.at(index).kind == consensus::EntryKind::kChange) ++changes;
   }
-  return replica.committed().voters() > 2;
+  // With two, the committed configuration is not the one before the latest.
+  return changes > 1 || replica.committed().voters() > 2;
 }
 
 }  // namespace
