@@ -171,7 +171,8 @@ subcluster_nodes() ->
 %% its first snapshot, because until then it cannot take the vote of a node that stops.
 %%
 %% It also waits while a connected node is in an older cluster, and then fails with `other_cluster'.
-%% A VM with distribution bootstraps only after `bootstrap_delay', so at boot allow at least 7 s.
+%% A VM with distribution bootstraps only after `bootstrap_delay', which starts when the last
+%% founder has connected. So at boot allow 7 s more than discovery takes; 30 s is usually enough.
 -spec await(timeout()) -> ok | {error, timeout | other_cluster}.
 await(Timeout) ->
     case ram_cluster:await_ready(ram_deadline:in(ram_options:timeout(Timeout))) of
@@ -461,6 +462,7 @@ unregister_name(Name) ->
 
 %% Only the node of a process writes its names.
 on_node(Node, Function, Arguments) ->
+    ok = ram_bootstrap_delay:await(),
     try
         erpc:call(Node, ?MODULE, Function, Arguments, ?DEFAULT_TIMEOUT_MS)
     catch

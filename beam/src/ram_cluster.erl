@@ -80,10 +80,11 @@ note_overdue() ->
 await_ready(Deadline) ->
     Result = await(Deadline),
     case {Result, ram_node:status()} of
-        {ok, #{state := ok, waits_for_disk := false, cluster := Cluster}} ->
-            case ram_other_clusters:is_younger(Cluster) of
-                true -> retry_await_ready(other_cluster, Deadline);
-                false -> ok
+        {ok, #{state := ok, waits_for_disk := WaitsForDisk, cluster := Cluster}} ->
+            case {ram_other_clusters:is_younger(Cluster), WaitsForDisk} of
+                {true, _} -> retry_await_ready(other_cluster, Deadline);
+                {false, true} -> retry_await_ready(timeout, Deadline);
+                {false, false} -> ok
             end;
         {ok, _} ->
             retry_await_ready(timeout, Deadline);
@@ -356,6 +357,9 @@ start_survey(#{state := NodeState}, #state{survey = none, next_survey = Next} = 
             Pause = case NodeState of ok -> ?MEMBER_SURVEY_MS; _ -> ?TICK_MS end,
             State#state{survey = Monitor, next_survey = ram_deadline:in(Pause)};
         false ->
+            %% Without distribution, no survey would end a verdict.
+            _ = not is_alive() andalso ram_other_clusters:are_seen() andalso
+                ram_other_clusters:reset(),
             State
     end;
 start_survey(_, State) ->

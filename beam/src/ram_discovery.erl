@@ -43,7 +43,7 @@ survey(Nodes) ->
     maps:from_list(lists:zip(Nodes, lists:map(fun description/1, Answers))).
 
 %% @doc Includes this node. A hidden node counts only if it is a member: the other founders may not
-%% see it, and a console that does not answer must not hold up a bootstrap.
+%% see it, and a console that does not answer must not prevent a bootstrap.
 -spec survey_connected() -> survey().
 survey_connected() ->
     Visible = [node() | nodes()],

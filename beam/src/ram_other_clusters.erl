@@ -4,7 +4,7 @@
 %%
 %% Two VMs could judge nearly equal ages differently. So each publishes its verdicts, and adopts
 %% those of the VM with the lowest name. A verdict lasts while both clusters have a connected
-%% member, so an outage of the older cluster does not make the younger one ready.
+%% member, so a later outage of the older cluster does not make the younger one ready.
 -module(ram_other_clusters).
 
 -export([create_table/0, describe/0, ask_members/1, update/3, reset/0]).
@@ -24,6 +24,9 @@
 -define(TABLE, ?MODULE).
 
 -define(ASK_TIMEOUT_MS, 2000).
+%% The least age of a cluster with a VM that knows no ages. It then outranks a cluster that a deploy
+%% has just made, and a rollback to that version outranks no cluster that has run for long.
+-define(UNKNOWN_AGE_MS, 60000).
 
 -spec create_table() -> ok.
 create_table() ->
@@ -84,15 +87,15 @@ judge(A, B, Published, Rank) ->
 between(A, B, Verdicts) ->
     [Verdict || Verdict <- Verdicts, Verdict =:= {A, B} orelse Verdict =:= {B, A}].
 
-%% The higher rank is the older cluster. A VM that knows no ages stays ready whatever the verdict,
-%% so its cluster must count as the older one. A cluster that does not serve has no rank, because it
-%% may be what a recovery has left behind.
+%% The higher rank is the older cluster. A cluster that does not serve has no rank, because it may
+%% be what a recovery has left behind.
 rank(Cluster, Members, Reports, Ages) ->
     Answers = [{Report, Serves} || {Node, Its, Serves} <- Members, Its =:= Cluster,
                                    #{Node := Report} <- [Reports]],
-    case lists:keymember(true, 2, Answers) of
-        true -> {lists:keymember(unsupported, 1, Answers), maps:get(Cluster, Ages, 0)};
-        false -> none
+    case {lists:keymember(true, 2, Answers), lists:keymember(unsupported, 1, Answers)} of
+        {true, true} -> max(maps:get(Cluster, Ages, 0), ?UNKNOWN_AGE_MS);
+        {true, false} -> maps:get(Cluster, Ages, 0);
+        {false, _} -> none
     end.
 
 %% @doc For a node that starts or stops.
@@ -106,7 +109,8 @@ reset() ->
 nodes() ->
     lookup(nodes, []).
 
-%% @doc Whether this node's cluster has met an older one. A node knows that from before it joined.
+%% @doc Whether this node's cluster has met an older one. A joiner counts the verdicts that it
+%% has seen before it joined.
 -spec is_younger(Own :: cluster()) -> boolean().
 is_younger(Own) ->
     lookup(is_younger, false) orelse lists:keymember(Own, 2, lookup(verdicts, [])).

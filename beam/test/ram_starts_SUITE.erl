@@ -11,7 +11,7 @@
 
 all() ->
     [{group, independent}, the_lowest_name_settles_a_close_verdict,
-     a_cluster_with_a_vm_that_knows_no_ages_is_the_older].
+     a_cluster_with_a_vm_that_knows_no_ages_counts_as_a_minute_old].
 
 %% Most of their time is spent waiting. So each case has node names of its own.
 groups() ->
@@ -148,8 +148,9 @@ the_lowest_name_settles_a_close_verdict(_) ->
     %% What a recovery has left behind is no rival.
     ?assertEqual([false], judge([{Report(9000, []), Report(1000, []), WithoutQuorum}])).
 
-a_cluster_with_a_vm_that_knows_no_ages_is_the_older(_) ->
-    ?assertEqual([true], judge([{unsupported, #{age => 1 bsl 40, verdicts => []}}])).
+a_cluster_with_a_vm_that_knows_no_ages_counts_as_a_minute_old(_) ->
+    ?assertEqual([true], judge([{unsupported, #{age => 59000, verdicts => []}}])),
+    ?assertEqual([false], judge([{unsupported, #{age => 61000, verdicts => []}}])).
 
 %% Takes the reports of the node `a' and of this one, from one survey after the other. Returns for
 %% each whether this node's cluster is the younger.

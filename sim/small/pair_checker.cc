@@ -48,6 +48,7 @@ NodeId PairChecker::partner_of(const Process& process) {
 void PairChecker::on_pass(Process& process) {
   const consensus::Replica* const replica = process.replica();
   if (replica == nullptr) return;
+  joined_.try_emplace(process.place.id(), site_.world().now());
   Seen& seen = seen_[process.place.id()];
   if (seen.cluster && seen.cluster != process.cluster()) check_heal(process, seen);
   seen = {process.cluster(), why_no_heal(process), partner_of(process)};
@@ -232,6 +233,8 @@ void PairChecker::check_second_vote(const Process& leader) {
         now - cluster.changed < kSecondVoteWithin || standby->replica()->installing()) {
       continue;
     }
+    // The data has no record of former voters, so the leader must have seen that one.
+    if (voted->second < joined_.at(leader.place.id()) + std::chrono::milliseconds(100)) continue;
     site_.world().fail(standby->label() + " gets no second vote, although a voter had its name");
   }
 }

@@ -62,6 +62,7 @@ class PairChecker final : public Observer {
   RunCounters& counters_;
   std::map<ClusterId, Cluster> clusters_;
   std::map<NodeId, Seen> seen_;
+  std::map<NodeId, WorldTime> joined_;          // when each incarnation first had data
   std::map<size_t, WorldTime> healable_since_;  // by process
   // By incarnation: the partner that it has lost. No later change may keep it from healing.
   std::map<NodeId, NodeId> lost_partners_;

@@ -2,8 +2,10 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "base/limits.h"
+#include "node/report/text.h"
 
 namespace ram::node {
 namespace {
@@ -39,6 +41,12 @@ std::string Askers::objection(const std::string& own_address) const {
   if (askers_.empty()) return {};
   const auto& [address, asker] = *askers_.begin();
   const std::string who = asker.name == address ? address : asker.name + " at " + address;
+  // One of them may have died since.
+  constexpr size_t kOthersNamedMax = 4;
+  std::vector<std::string> others;
+  for (const auto& [other, asked] : askers_) {
+    if (other != address && others.size() < kOthersNamedMax) others.push_back(other);
+  }
   return "an operator, because the node " + who +
          " has the data of a cluster and expects a member at " + own_address +
          ", so this node does not bootstrap an empty one. To join that cluster, restart this node "
@@ -47,7 +55,8 @@ std::string Askers::objection(const std::string& own_address) const {
          ", and if it has no quorum, run `ram recover` there. To start empty, give this node "
          "another port with --cluster-listen, or stop that cluster's nodes. Or remove " +
          own_address +
-         " from their --join, `ram evict` a dead member that had it, and stop this node for 15 s";
+         " from their --join, `ram evict` a dead member that had it, and stop this node for 15 s" +
+         (others.empty() ? "" : ". Other nodes that have asked: " + as_line(others));
 }
 
 }  // namespace ram::node

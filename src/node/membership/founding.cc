@@ -71,11 +71,16 @@ void Founding::on_time(Instant now) {
   ask(now);
   self_.askers.review(now, self_.is_refused);
   if (phase_ != Phase::kFresh) {
-    // A member that restarts on another port never answers in its own place.
+    // A member that restarts on another port cannot answer at its old address. A firewall may
+    // refuse connections too, so the silence must have lasted.
     for (const consensus::Server& server : proposal_->members.servers) {
       const MemberDescription member = described(server.description);
+      const auto is_gone = [&](const auto& entry) {
+        return entry.second.answer == member.address &&
+               now - entry.second.heard >= self_.dead_after && self_.is_refused(entry.first);
+      };
       if (server.id == self_.id || member.disk || answers_.contains(member.address)) continue;
-      if (self_.is_refused(member.address)) replaced_.insert(server.id);
+      if (std::ranges::any_of(targets_, is_gone)) replaced_.insert(server.id);
     }
     tell_members();
     return decide();

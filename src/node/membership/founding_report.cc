@@ -153,7 +153,10 @@ std::string Founding::listed_missing(Instant now) const {
     }
   }
   if (!silent.empty()) return "no answer from " + as_line(silent);
-  return otherwise.empty() || !members_seen(now).empty() ? "joining" : otherwise;
+  if (alone() || !members_seen(now).empty()) return "joining";
+  if (!otherwise.empty()) return otherwise;
+  return "the nodes at " + as_line(self_.list) +
+         " to bootstrap a cluster; if that lasts, `ram status` at each says what it waits for";
 }
 
 std::string Founding::waiting_for(Instant now) const {

@@ -10,7 +10,7 @@
 namespace ram::node {
 
 void LastCopy::on_joiner(Instant now, NodeId id, const MemberDescription& described) {
-  if (described.non_voting) return;
+  if (described.non_voting || id == node_.id()) return;
   if (!joiners_.contains(id)) forget_silent_joiners(now);
   if (joiners_.size() < kPeerLinksMax || joiners_.contains(id)) {
     joiners_[id] = {described.name, now};
@@ -29,7 +29,11 @@ bool LastCopy::could_take_over(NodeId id) const {
 }
 
 bool LastCopy::waits_for_joiner(Instant now) {
-  forget_silent_joiners(now);
+  // Once the wait has begun, a joiner that only stalls gets the whole --leave-timeout.
+  if (!has_warned_) forget_silent_joiners(now);
+  std::erase_if(joiners_, [this](const auto& entry) {
+    return node_.peers().is_refused(node_.peers().address_of(entry.first));
+  });
   if (joiners_.empty() || node_.has_disk()) return false;
   if (!std::exchange(has_warned_, true)) {
     node_.log().warning("this node has the last copy of the data, so it waits for " +

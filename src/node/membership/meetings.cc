@@ -160,13 +160,15 @@ void Meetings::beat(Instant now, FunctionRef<bool(NodeId member)> is_reachable) 
   // Until the raise, the answers also show old members (old_members.h).
   const bool asks_all = node_.awaits_raise();
   std::erase_if(fresh_, [&](const auto& one) { return now - one.second >= kMeetingLifetime; });
+  // A joiner learns who is reachable only from a leader.
+  const bool is_view_stale = !node_.is_member() && node_.no_quorum(now);
   std::set<std::string> unheard = known_addresses();
   for (const consensus::Server& server : node_.replica().latest().servers) {
     if (server.id == node_.id()) continue;
     const std::string address = node_.peers().address_of(server.id);
     if (!is_watched(node_, server)) {
       unheard.erase(address);
-    } else if (!asks_all && is_reachable(server.id)) {
+    } else if (!asks_all && !is_view_stale && is_reachable(server.id)) {
       unheard.erase(address);
       if (!node_.peers().needs_link(server)) node_.peers().connect(address, Lane::kControl);
     }

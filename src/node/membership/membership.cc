@@ -345,6 +345,7 @@ void Membership::watch_standing(Instant now, const Peer& from, const Heading& he
     if (standing.phase != Phase::kFresh) return;
     return on_stranger(now, from, *other, /*is_joining=*/static_cast<bool>(standing.question));
   }
+  pair_.on_new_process(from, *other);
   // A node that restarts from its disk names its cluster, and is no member yet.
   const bool has_data =
       standing.phase == Phase::kMember || (standing.phase == Phase::kWithdrawn && heading.cluster);

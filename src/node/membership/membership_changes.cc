@@ -126,8 +126,10 @@ void Membership::manage(Instant now) {
   if (next && !leases_allow(now, node_, *next)) next.reset();
   const NodeId losing = removed ? removed : demoted;
   RAM_CHECK(losing != node_.id());  // a leader hands over first
-  // A change that the other voter of a pair can no longer commit would prevent the heal.
-  const bool needs_answers = losing || (next && is_pair(node_.replica().latest()));
+  // In a pair, a change that cannot be committed may prevent the heal. And no pair is made with a
+  // standby that has just died.
+  const bool needs_answers =
+      losing || (next && (is_pair(node_.replica().latest()) || is_pair(*next)));
   if (!next || !needs_answers) removal_.drop();
   if (!next) return;
   if (needs_answers && !removal_.has_remaining_quorum(node_.context(now), losing, *next, rounds_))

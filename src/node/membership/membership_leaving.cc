@@ -173,9 +173,11 @@ void Membership::turn_leaving(Instant now) {
     withdraw(now);
     return;
   }
+  // After a recovery the joiners must begin again, so that counts as progress too.
+  const uint64_t recoveries = departure_.has_recovered() ? 1 : 0;
   const auto could_take_over = [this](NodeId id) { return last_copy_.could_take_over(id); };
   departure_.follow_copy(
-      now, node_.leads() ? snapshots_.backpressure().progress_of(could_take_over) : 0);
+      now, node_.leads() ? recoveries + snapshots_.backpressure().progress_of(could_take_over) : 0);
   if (node_.leads()) {
     if (someone_stays(now)) {
       begin_hand_over(now, NodeId());

@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/limits.h"
 #include "consensus/entry_log.h"
 #include "node/membership/admission_helpers.h"
 
@@ -15,9 +16,9 @@ std::string_view ip_address_in(std::string_view endpoint) {
   return endpoint.substr(0, endpoint.rfind(':'));
 }
 
-// Whether the latest configuration may be a change from more than two voters, and uncommitted.
-// Those voters may have gone on without this one. After any other change, no leader can be elected,
-// and nothing committed, without both voters of the pair.
+// Whether the latest configuration may be an uncommitted change from more than two voters. Those
+// may have gone on without this one. After any other change, no leader is elected and no later
+// entry is committed without both voters of the pair.
 bool may_have_third_voter(const consensus::Replica& replica) {
   if (!replica.changing()) return false;
   const consensus::EntryLog& log = replica.log();
@@ -28,6 +29,13 @@ bool may_have_third_voter(const consensus::Replica& replica) {
   }
   // With two, the committed configuration is not the one before the latest.
   return changes > 1 || replica.committed().voters() > 2;
+}
+
+void forget_strangers_if_many(const LocalNode& node, std::map<NodeId, std::string>& by_node) {
+  if (by_node.size() < kPeerLinksMax) return;
+  std::erase_if(by_node, [&node](const auto& entry) {
+    return !node.has_replica() || node.replica().latest().find(entry.first) == nullptr;
+  });
 }
 
 }  // namespace
@@ -55,9 +63,8 @@ void Pair::beat(Instant now) {
   std::erase_if(voter_names_, [&](const auto& entry) {
     return now - entry.second > node_.options().evict_after;
   });
+  forget_strangers_if_many(node_, reached_at_);
   const consensus::Configuration& members = node_.replica().latest();
-  std::erase_if(reached_at_,
-                [&](const auto& entry) { return members.find(entry.first) == nullptr; });
   for (const consensus::Server& server : members.servers) {
     if (server.role == consensus::Role::kVoter) {
       voter_names_[described_name(server.description)] = now;
@@ -77,12 +84,16 @@ void Pair::beat(Instant now) {
 }
 
 void Pair::on_new_process(const Peer& from, const MemberDescription& described) {
+  Peers& peers = node_.peers();
+  const std::string at = peers.reached_at(described.address, from.id);
+  // It may become the other voter, and crash before the next heartbeat.
+  forget_strangers_if_many(node_, reached_at_);
+  if (!at.empty()) reached_at_[from.id] = at;
+  if (!node_.has_replica()) return;
   const consensus::Server* const other = other_voter();
   if (other == nullptr || is_proved_dead(other->id) || !reached_at_.contains(other->id)) return;
   if (described.name != described_name(other->description)) return;
   const std::string& before = reached_at_.at(other->id);
-  Peers& peers = node_.peers();
-  const std::string at = peers.reached_at(described.address, from.id);
   if (at.empty() || ip_address_in(at) != ip_address_in(before)) return;
   if (at != before) {
     peers.connect(before, Lane::kControl);

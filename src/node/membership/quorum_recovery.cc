@@ -129,7 +129,8 @@ void QuorumRecovery::stop() {
 
 void QuorumRecovery::begin_heal(Instant now) {
   const auto done = [this](const Result<std::string>& result) {
-    const std::string why = result.ok() ? "" : result.status().message();
+    const std::string why =
+        result.status().code() == Code::kInvalid ? result.status().message() : "";
     if (std::exchange(heal_refusal_, why) == why || why.empty()) return;
     node_.log().info("this node will try again to continue alone; its survey was refused: " + why);
   };

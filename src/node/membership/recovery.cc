@@ -110,6 +110,8 @@ std::optional<std::string> Recovery::why_not_lost(const Self& self) const {
              ". If it only runs on a backup, stop it and recover again. Otherwise this node joins "
              "it by itself, provided that --join lists that address";
     }
+    // A joiner assumes a leader for a while after its snapshot. A pair has none without this node.
+    if (request_.is_heal && self.members.find(id) == nullptr) continue;
     if (survivor.report.answer.quorum) {
       return name_of(id, self) + " has a leader: the cluster is not lost";
     }

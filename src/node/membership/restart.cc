@@ -336,7 +336,13 @@ bool Restart::consume(Instant now, const std::string& address, const Frame& fram
   }
   if (const auto* standing = std::get_if<Standing>(&frame.message)) {
     if (take_answer(now, address, heading, *standing)) return true;
-    if (standing->question && is_starting()) answer(address, heading, standing->question);
+    // A member asks whenever its link comes up, and would learn nothing. In a fleet, the answers
+    // would open a link to every standby at once.
+    const bool is_from_member =
+        standing->phase == Phase::kMember && !heading.cluster &&
+        (!is_loaded || find_incarnation(found().members, heading.source) != nullptr);
+    if (standing->question && is_starting() && !is_from_member)
+      answer(address, heading, standing->question);
   } else if (node_.has_replica()) {
     return false;
   } else if (const auto* refounded = std::get_if<Refounded>(&frame.message)) {

@@ -87,7 +87,12 @@ Reporter::Absences Reporter::absences(Instant now) const {
   found.silent = silent.line();
   found.empty = empty.line();
   found.is_majority_running = living_voters >= members.majority();
-  found.is_majority_gone = possible_voters < members.majority() && !membership_.pair().may_heal();
+  // Only the remaining voter of a pair knows whether it will heal.
+  const consensus::Server* const self = members.find(node_.id());
+  const bool is_voter = self != nullptr && self->role == consensus::Role::kVoter;
+  const bool may_heal =
+      is_voter ? membership_.pair().may_heal() : is_pair(members) && living_voters == 1;
+  found.is_majority_gone = possible_voters < members.majority() && !may_heal;
   return found;
 }
 
@@ -163,6 +168,11 @@ std::string Reporter::why_no_quorum(Instant now) const {
   } else if (absent.is_majority_gone) {
     return line + "; then run `ram recover` at a survivor";
   }
+  if (is_pair(node_.replica().latest())) {
+    return line +
+           "; restart a crashed voter under its name and IP address, and the other continues by "
+           "itself. If it is gone for good, run `ram recover` at a survivor";
+  }
   return line + "; if they do not come back, run `ram recover` at a survivor";
 }
 
@@ -176,6 +186,9 @@ std::string Reporter::advice_for_empty_voters(Instant now) const {
   if (!node_.has_replica() || !node_.no_quorum(now)) return {};
   if (membership_.pair().may_heal()) return "wait, because this node is about to continue alone";
   const Absences absent = absences(now);
+  if (!absent.is_majority_gone && absent.running.empty() && is_pair(node_.replica().latest())) {
+    return "restart it under its name and IP address, or repair the network";
+  }
   if (!absent.is_majority_gone || node_.has_disk()) return {};
   return absent.empty + " restarted empty, so waiting cannot help; " +
          (membership_.departure().begun() ? "before this node exits,"
