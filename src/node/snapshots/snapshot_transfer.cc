@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "base/limits.h"
 #include "base/slowest_link.h"
 #include "consensus/entry_log.h"
 #include "consensus/message_codec.h"
@@ -339,6 +340,15 @@ void SnapshotTransfer::on_message(Instant now, const Peer& from, const Heading& 
   if (!may_send_snapshots(now)) {
     node_.peers().post(from.address, from.id, StateRefusal{request.transfer, "this node leaves"});
     return;
+  }
+  // Receivers that have restarted would otherwise hold their places until they time out.
+  if (request.from == 0 && source_.size() >= kStateTransfersMax) {
+    for (const StateSource::Standing& other : source_.standings()) {
+      const std::string address = node_.peers().address_of(other.receiver);
+      if (other.receiver == from.id) continue;
+      if (address != from.address && !node_.peers().is_refused(address)) continue;
+      source_.drop(other.transfer, "its receiver is gone", to_receivers());
+    }
   }
   const bool news = source_.on_request(
       now, from.id, request, [this] { return freeze(); },
