@@ -8,6 +8,8 @@
 #include "base/reason.h"
 #include "base/table_name.h"
 #include "consensus/entry_log.h"
+#include "lease/clock_watch.h"
+#include "lease/times.h"
 #include "node/writes/work_estimate.h"
 #include "value/transaction_codec.h"
 
@@ -56,6 +58,11 @@ NodeCore::NodeCore(CoreOptions options, store::StoreSlot& slot, ReadGate& gate,
     persistence_ = std::make_unique<Persistence>(node_, remains_);
   node_.set_persistence(persistence_.get());
   ephemeral_.count_pauses(gate.witness());
+  // Until there is a cluster, this node's own --clock-drift tells a slewed host clock from a pause.
+  const machine::Parameters& own = node_.options().parameters;
+  const lease::Times times =
+      lease::times_of(own.leases, own.failover_after, own.clock_drift_permille);
+  gate.witness().allow_slew(lease::ClockWatch(times).share());
 }
 
 NodeCore::~NodeCore() {
