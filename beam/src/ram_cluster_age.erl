@@ -37,7 +37,10 @@ learn(Own, Ages) ->
     Now = ram_deadline:in(0),
     Births = maps:map(fun(_, Age) -> Now - Age end, Ages),
     Earlier = [Before || {_, Before} <- ets:lookup(?TABLE, births)],
-    Told = [Born || #{Own := Born} <- [Births | Earlier]],
+    %% The only cluster of the last survey may have got a new id by a recovery since.
+    Renamed = [Born || Own =/= <<>>, Before <- Earlier, [{Old, Born}] <- [maps:to_list(Before)],
+                       not is_map_key(Old, Births)],
+    Told = [Born || #{Own := Born} <- [Births | Earlier]] ++ Renamed,
     true = ets:insert(?TABLE, [{births, Births} | [{born, earliest(Told)} || Told =/= []]]),
     ok.
 

@@ -13,6 +13,12 @@ constexpr Duration kReachableLongEnough = std::chrono::seconds(3);
 
 bool BootstrapChecker::can_reach(const Process& member, const Process& fresh) const {
   if (!member.is_member() || !site_.are_connected(member, fresh)) return false;
+  // A link to a DNS name stays with a frozen original, as cached DNS would. The member then does
+  // not reach a namesake under that name; --check-before-bootstrap is for that.
+  const auto hides_it = [&](const Process* original) {
+    return original != &fresh && original->address == fresh.address && !original->runs();
+  };
+  if (std::ranges::any_of(site_.living(), hides_it)) return false;
   if (member.lists(fresh) || fresh.lists(member)) return true;
   return std::ranges::any_of(member.replica()->latest().servers, [&](const auto& server) {
     return site_.owner_of(server.id).address == fresh.address;

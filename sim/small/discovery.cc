@@ -55,6 +55,7 @@ void Discovery::survey(Process& process) {
   }
   std::ranges::sort(fresh);
   std::vector<std::string> list;
+  list.reserve(expect);
   for (size_t i = 0; i < expect; ++i) list.push_back(fresh[i].second);
   Founders& chosen = founders_[process.number()];
   if (chosen.list != list) chosen = {list, site_.world().now() + kBootstrapDelay};

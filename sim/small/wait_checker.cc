@@ -68,8 +68,8 @@ void WaitChecker::check() {
     const std::string text = process->place.status().waiting_for;
     site_.world().line("WAITING ", process->label(), ": ", text);
     if (const std::string missing = what_is_missing(*process, text); !missing.empty()) {
-      site_.world().fail(process->label() + " does not name its obstacle: " + missing +
-                         "; it waits for: " + text);
+      std::string why = process->label() + " does not name its obstacle: " + missing;
+      site_.world().fail(why.append("; it waits for: ").append(text));
     }
     ++counters_.named_obstacles;
   }

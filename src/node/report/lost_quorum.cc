@@ -118,7 +118,7 @@ std::string Reporter::why_no_quorum(Instant now) const {
            "about to continue by itself";
   }
   const Absences absent = absences(now);
-  if (const std::string why = availability_.why_no_leader(now, installs); !why.empty()) {
+  if (std::string why = availability_.why_no_leader(now, installs); !why.empty()) {
     // This node's list of voters may be outdated, so a rejected node can still be the cause.
     if (!absent.running.empty()) return why + "; " + absent.running.advice() + "; do that first";
     if (absent.silent.empty() && absent.empty.empty()) return why;
