@@ -221,6 +221,8 @@ void PairChecker::check_second_vote(const Process& leader) {
   const Cluster& cluster = clusters_[leader.cluster()];
   const Configuration& members = leader.replica()->latest();
   if (members.voters() != 1 || site_.calm_for() < kSecondVoteWithin) return;
+  // The standby's time begins with the commit of its admission.
+  if (members != cluster.members) return;
   // Beside a dead standby that may vote, two voters could not heal, and would be worse than one.
   const auto may_vote = [this](const Server& one) { return site_.owner_of(one.id).may_vote(); };
   if (std::ranges::count_if(members.servers, may_vote) != 2) return;
