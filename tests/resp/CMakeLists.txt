@@ -100,7 +100,7 @@ ram_resp_entry(many_subscriptions many_subscriptions LABELS more)
 ram_resp_entry(follow follow CASES UnderWrites ImportMode)
 ram_resp_entry(follow_cut_over follow CASES CutOver)
 ram_resp_entry(follow_resuming follow CASES Resuming)
-ram_resp_entry(follow_source follow_safety CASES EffectsOnTheSource Copy)
+ram_resp_entry(follow_source follow_safety CASES EffectsOnTheSource Copy LABELS long)
 ram_resp_entry(follow_states follow_safety CASES States LABELS long)
 ram_resp_entry(follow_replicas follow_safety CASES Replicas LABELS long)
 ram_resp_entry(follow_interrupted follow_interrupted CASES Sample)
@@ -113,10 +113,9 @@ ram_resp_entry(follow_stream follow_stream)
 ram_resp_entry(follow_cluster follow_cluster CASES UnderWrites Refusals BesideValkey)
 set_property(TEST resp_follow resp_follow_advice resp_follow_cluster resp_follow_cut_over
                   resp_follow_interrupted resp_follow_resuming resp_follow_sentinel
-                  resp_follow_source resp_follow_stream APPEND PROPERTY LABELS more)
+                  resp_follow_stream APPEND PROPERTY LABELS more)
 # These mostly wait. They start first, while the linters use the cores.
-set_tests_properties(resp_follow_resuming resp_follow_source resp_follow_sentinel
-                     PROPERTIES COST 100)
+set_tests_properties(resp_follow_resuming resp_follow_sentinel PROPERTIES COST 100)
 ram_resp_entry(follow_cluster_long follow_cluster
   CASES Failovers RefusalsWithDefaults BesideValkeyWithDefaults LABELS long)
 foreach(part IN ITEMS counters transactions)
