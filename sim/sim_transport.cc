@@ -80,6 +80,8 @@ void SimNetwork::locate(size_t from, const std::string& address, NodeId incarnat
 }
 
 node::OwnAddress SimNetwork::probe_own_address(size_t place, WorldTime since) {
+  const auto clone = clones_.find(place);
+  if (clone != clones_.end() && clone->second.reaches_itself) return node::OwnAddress::kThisNode;
   const auto listener = by_address_.find(addresses_[place]);
   if (listener == by_address_.end()) return node::OwnAddress::kNoAnswer;
   const size_t to = listener->second;
@@ -90,7 +92,6 @@ node::OwnAddress SimNetwork::probe_own_address(size_t place, WorldTime since) {
   if (world_.now() < since + 4 * (weather_.delay_max + pair(place, to).distance)) {
     return node::OwnAddress::kPending;
   }
-  const auto clone = clones_.find(place);
   if (clone == clones_.end() || clone->second.original != to || !lives_(to) || is_cut(place, to) ||
       is_cut(to, place) || !share_secret(place, to)) {
     return node::OwnAddress::kNoAnswer;
@@ -107,6 +108,10 @@ std::string SimNetwork::clone_host(size_t place) const {
     }
   }
   return {};
+}
+
+void SimNetwork::refuse_as_copy(size_t place, NodeId incarnation) {
+  refused_copies_[{place, incarnation}] = world_.now() + node::kCopyRefusalTime;
 }
 
 void SimNetwork::send(size_t from, NodeId source, const std::string& address, Lane lane,
@@ -188,6 +193,11 @@ bool SimNetwork::admit(size_t from, size_t to, Lane lane, NodeId source, const S
   if (observer_) observer_(frame);
   if (lane == Lane::kControl) pair(from, to).has_dialled = true;
   if (!share_secret(from, to)) return false;
+  if (const auto refused = refused_copies_.find({to, source});
+      refused != refused_copies_.end() && world_.now() < refused->second) {
+    if (!is_cut(from, to) && !is_cut(to, from)) told_copies_.insert(source);
+    return false;
+  }
   if (tap_ && !tap_(from, source, to, frame)) return false;
   ++counters_.frames;
   counters_.bytes += frame.size();
@@ -430,6 +440,7 @@ std::string SimNetwork::rejection(size_t from, const std::string& address) const
 }
 
 void SimNetwork::on_crash(size_t place) {
+  std::erase_if(refused_copies_, [place](const auto& one) { return one.first.first == place; });
   for (size_t other = 0; other < places_; ++other) pair(place, other).has_dialled = false;
   for (auto& [at, clone] : clones_) {
     if (at == place) clone.located_by.clear();

@@ -25,6 +25,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/bytes.h"
@@ -73,6 +74,8 @@ class SimNetwork {
   void set_clone(size_t place, std::optional<size_t> original);
   // As behind NAT: a process that dials its own address gets neither an answer nor a refusal.
   void hide_own_addresses() { hides_own_addresses_ = true; }
+  // As with a hosts file that maps the machine's own name to loopback. Requires: it is a clone.
+  void resolve_own_address_to_itself(size_t place) { clones_.at(place).reaches_itself = true; }
   // What is sent to `address` goes to `place`, too.
   void add_address(const std::string& address, size_t place) { by_address_[address] = place; }
   // What is sent to `name` goes to any of these addresses.
@@ -118,6 +121,8 @@ class SimNetwork {
   // `since`: when the probe began.
   node::OwnAddress probe_own_address(size_t place, WorldTime since);
   std::string clone_host(size_t place) const;
+  void refuse_as_copy(size_t place, NodeId incarnation);
+  bool is_refused_as_copy(NodeId incarnation) const { return told_copies_.contains(incarnation); }
   WorldTime now() const { return world_.now(); }
   bool has_dialled(size_t from, size_t to) const { return pairs_[from * places_ + to].has_dialled; }
   // The process at `place` is gone, and its streams with it.
@@ -166,12 +171,13 @@ class SimNetwork {
     NodeId incarnation = {};           // that has sent a frame
     std::set<size_t> located_by = {};  // these places send it what is for its address
     std::optional<WorldTime> refused = {};
+    bool reaches_itself = false;
   };
 
   // The place that gets what `from` sends to `address`; nullopt: none.
   std::optional<size_t> route(size_t from, const std::string& address) const;
   Pair& pair(size_t from, size_t to) { return pairs_[from * places_ + to]; }
-  // Traces and counts a frame. False: the tap has dropped it, or the secrets differ.
+  // Traces and counts a frame. False: the tap has dropped it, or the handshake fails.
   bool admit(size_t from, size_t to, Lane lane, NodeId source, const SharedBytes& frame);
   void send_back(size_t from, size_t to, NodeId source, const SharedBytes& frame);
   Duration delay(size_t from, size_t to, size_t bytes);
@@ -192,7 +198,9 @@ class SimNetwork {
   std::vector<uint64_t> moves_;  // by place: how often its address or secret has changed
   std::map<std::string, size_t, std::less<>> by_address_;
   std::map<std::string, std::vector<std::string>> behind_;
-  std::map<size_t, Clone> clones_;  // by place
+  std::map<size_t, Clone> clones_;                                 // by place
+  std::map<std::pair<size_t, NodeId>, WorldTime> refused_copies_;  // until when, by refusing place
+  std::set<NodeId> told_copies_;
   const Deliver deliver_;
   const LinkUp link_up_;
   const Lives lives_;
@@ -238,6 +246,8 @@ class SimTransport final : public node::Network {
     return network_.probe_own_address(place_, *probes_since_);
   }
   std::string clone_host() const override { return network_.clone_host(place_); }
+  void refuse_as_copy(NodeId incarnation) override { network_.refuse_as_copy(place_, incarnation); }
+  bool is_refused_as_copy() const override { return network_.is_refused_as_copy(self_); }
   void forget(const std::string&) override {}
   std::optional<uint64_t> bytes_received(NodeId source, Lane lane) const override {
     return network_.bytes_received(place_, source, lane);

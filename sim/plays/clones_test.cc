@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
 
@@ -28,10 +29,14 @@ bool is_marked(const Place& place) {
                              [](const std::string& name) { return name.starts_with("copy-"); });
 }
 
+// Who finds a clone out. It needs the members if its own resolver hides its original.
+enum class FoundBy : uint8_t { kItself, kMembers };
+
 // The last place is a clone of the first, and has found that.
 class Cloned : public Script {
  public:
-  explicit Cloned(size_t founders = 3) : Script(1, durable(founders, 1)), last_(founders) {
+  explicit Cloned(size_t founders = 3, FoundBy found_by = FoundBy::kItself)
+      : Script(1, durable(founders, 1)), last_(founders) {
     EXPECT_TRUE(found(founders) && settle() && written(original(), "key", "old"));
     pass(1s);
     allow_copy_of(original());
@@ -39,6 +44,10 @@ class Cloned : public Script {
     clone().set_address(original().address());
     clone().set_join(original().join());
     network().set_clone(last_, 0);
+    if (found_by == FoundBy::kMembers) {
+      network().resolve_own_address_to_itself(last_);
+      network().cut(last_, 0);
+    }
     clone().start();
     EXPECT_TRUE(pass_until([this] { return is_withheld(); }, 2s)) << "a clone does not report that";
   }
@@ -77,6 +86,32 @@ TEST(Clones, ItStaysOutAfterAPowerCutWhileItsOriginalIsDown) {
   EXPECT_TRUE(s.is_withheld()) << "a clone forgets what it is";
   EXPECT_EQ(frames, 0U);
   s.lose(nullptr);
+}
+
+TEST(Clones, TheMembersKeepOutOneThatReachesItself) {
+  Cloned s(3, FoundBy::kMembers);
+  const NodeId member = s.original().member();
+  s.original().crash();
+  s.clone().lose_power();
+  s.clone().start();
+  s.pass(10s);
+  EXPECT_THAT(reason(s.clone(), HealthCode::kCopy), HasSubstr("on an empty data directory"))
+      << "a clone that the members have refused gets in";
+  s.original().start();
+  ASSERT_TRUE(s.pass_until([&] { return s.original().status().state == NodeState::kOk; }));
+  EXPECT_EQ(s.original().member(), member);
+}
+
+TEST(Clones, OneThatTheMembersHaveRefusedReplacesItsOriginalOnceItIsEmptied) {
+  Cloned s(3, FoundBy::kMembers);
+  s.original().crash();
+  s.clone().crash();
+  s.clone().disk().wipe();
+  s.network().mend_all();
+  s.network().add_address(s.clone().address(), s.clone().number());
+  s.clone().start();
+  EXPECT_TRUE(s.pass_until([&] { return s.clone().status().state == NodeState::kOk; }, 20s));
+  s.expect_value("key", "old");
 }
 
 TEST(Clones, ItStartsOnceItsAddressLeadsToIt) {

@@ -241,6 +241,7 @@ size_t Link::read(std::string_view unread) {
   if (!answer.ok()) {
     attempt_failed(answer.status().message(), /*ask_rarely=*/true);
   } else if (!answer->source) {
+    if (events_->on_refusal) events_->on_refusal(answer->reason);
     note_rejection("refused by it: " + printable(answer->reason));
     attempt_failed(rejection(), /*ask_rarely=*/true);
   } else if (required_ && answer->source != required_) {

@@ -90,6 +90,8 @@ struct LinkEvents {
   std::function<void(std::string_view reason)> on_down;
   // Optional: takes what Inbound::answer() sends. Without it, such a frame breaks the link.
   std::function<void(NodeId peer, SharedBytes body)> on_frame = {};
+  // Optional: the peer has refused our hello. It must not destroy the link.
+  std::function<void(std::string_view reason)> on_refusal = {};
 };
 
 class Link {

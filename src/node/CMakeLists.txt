@@ -19,6 +19,7 @@ ram_layer(NAME node
           membership/other_clusters.cc membership/quorum_recovery.cc membership/recovery.cc
           membership/restart.cc membership/voter_rules.cc
           membership/askers.cc membership/last_copy.cc membership/pair.cc
+          membership/own_list.cc membership/rivals.cc
           memory/growth.cc memory/memory_budget.cc memory/memory_gate.cc memory/memory_limit.cc
           memory/bounds.cc memory/compactor.cc memory/oldest_keys.cc memory/usage_sharing.cc
           peer/member_description.cc peer/peer_message.cc peer/peers.cc

@@ -4,9 +4,11 @@
 #include <algorithm>
 #include <array>
 #include <cstddef>
+#include <cstring>
 #include <functional>
 #include <memory>
 #include <optional>
+#include <sstream>
 #include <string>
 #include <utility>
 #include <vector>
@@ -116,8 +118,8 @@ class Machines : public ::testing::Test {
     kill(at);
     return has_run;
   }
-  bool recovers(size_t at) {
-    if (!gets(at, HealthCode::kNoQuorum)) return false;
+  bool recovers(size_t at, HealthCode after = HealthCode::kNoQuorum) {
+    if (!gets(at, after)) return false;
     const auto ended = std::make_shared<std::optional<bool>>();
     village.core(at).recovery().recover(
         village.now(), true, [ended](const Result<std::string>& report) { *ended = report.ok(); });
@@ -278,6 +280,145 @@ TEST_F(IdentityCopies, WithAListAndAnotherNameItBecomesAnotherMember) {
   start(3, kThree);
   ASSERT_TRUE(serves(3)) << "it waits for its stored name";
   EXPECT_EQ(names(3), (List{"n0", "n1", "n2", "n3"}));
+}
+
+// ---- moved nodes ----
+
+// Machines 3 and 4 have copies of n1 and n2, and a list of their own.
+class IdentityOwnLists : public Machines {
+ protected:
+  void SetUp() override {
+    ASSERT_TRUE(founds_three());
+    village.run(200ms);
+    files(3) = files(1);
+    files(4) = files(2);
+  }
+  void start_copies() {
+    start(3, own_list, named("n1"));
+    start(4, own_list, named("n2"));
+  }
+  // The list that the reason `code` tells the operator to use.
+  List advised_list(size_t at, HealthCode code) {
+    const std::string text = reason(at, code);
+    std::istringstream addresses(text.substr(text.rfind("--join ") + std::strlen("--join ")));
+    List list;
+    for (std::string one; std::getline(addresses, one, ',');) list.push_back(one);
+    return list;
+  }
+
+  const List own_list = {"n3:1", "n4:1"};
+};
+
+TEST_F(IdentityOwnLists, ACopyDoesNotTakeTheSeatOfAnOriginalThatIsDown) {
+  const uint64_t member = status(2).id;
+  kill(2);
+  ASSERT_TRUE(soon([&] { return village.write_and_wait(0, "k", "new"); }));
+  start_copies();
+  ASSERT_TRUE(gets(3, HealthCode::kCopy) && gets(4, HealthCode::kCopy)) << "a copy has resumed";
+  village.run(6s);
+  EXPECT_TRUE(has(4, HealthCode::kCopy));
+  start(2, kThree);
+  ASSERT_TRUE(serves(2));
+  EXPECT_EQ(status(2).id, member);
+}
+
+TEST_F(IdentityOwnLists, CopiesThatResumeDuringAnOutageNeverCallTheOriginals) {
+  kill_three();
+  start_copies();
+  ASSERT_TRUE(serves(3) && serves(4) && village.write_and_wait(3, "k", "drill"));
+  start_three();
+  ASSERT_TRUE(three_serve());
+  village.run(6s);
+  for (size_t at = 0; at < 3; ++at) EXPECT_EQ(village.read(at, "k"), "old") << "they have met";
+  EXPECT_EQ(village.read(4, "k"), "drill");
+}
+
+TEST_F(IdentityOwnLists, NoClientIsSentToAnOriginal) {
+  const auto with_client = [](CoreOptions& options) { options.client = options.address + "0"; };
+  for (size_t at = 0; at < 3; ++at) start(at, kThree, with_client);
+  ASSERT_TRUE(three_serve());
+  village.run(200ms);
+  files(3) = files(1);
+  kill_three();
+  start(3, own_list, named("n1"));
+  ASSERT_TRUE(gets(3, HealthCode::kNoQuorum));
+  ASSERT_EQ(names(3), (List{"n0", "n1", "n2"}));
+  for (const Member& member : village.core(3).reporter().members(village.now())) {
+    EXPECT_EQ(member.client, "") << member.name;
+  }
+}
+
+TEST_F(IdentityOwnLists, ARecoveryMakesTheCopiesAClusterOfTheirOwn) {
+  start_copies();
+  ASSERT_TRUE(gets(3, HealthCode::kCopy) && gets(4, HealthCode::kCopy));
+  ASSERT_TRUE(recovers(3, HealthCode::kCopy) && serves(3) && serves(4));
+  ASSERT_TRUE(village.write_and_wait(4, "k", "drill"));
+  EXPECT_EQ(village.read(3, "k"), "drill");
+  EXPECT_EQ(names(3), (List{"n1", "n2"}));
+  for (size_t at = 0; at < 3; ++at) EXPECT_EQ(village.read(at, "k"), "old");
+}
+
+TEST_F(IdentityOwnLists, AMovedNodeNamesTheListThatLetsItIn) {
+  const uint64_t member = status(2).id;
+  kill(2);
+  files(4) = files(2);
+  start(4, {"typo:1"}, named("n2"));
+  ASSERT_TRUE(gets(4, HealthCode::kCopy));
+  start(4, advised_list(4, HealthCode::kCopy), named("n2"));
+  ASSERT_TRUE(serves(4));
+  EXPECT_EQ(status(4).id, member);
+}
+
+TEST_F(IdentityOwnLists, ItAlsoNamesThatListIfTheClusterNeedsItsVote) {
+  kill(1);
+  kill(2);
+  files(4) = files(2);
+  ASSERT_TRUE(gets(0, HealthCode::kNoQuorum));
+  start(4, {"typo:1"}, named("n2"));
+  ASSERT_TRUE(gets(4, HealthCode::kNoJoin));
+  start(4, advised_list(4, HealthCode::kNoJoin), named("n2"));
+  EXPECT_TRUE(serves(4) && serves(0));
+}
+
+TEST_F(IdentityOwnLists, AListThatLeadsToAMemberEndsTheBar) {
+  kill(2);
+  files(4) = files(2);
+  start(4, {"cluster:1"}, named("n2"));
+  ASSERT_TRUE(gets(4, HealthCode::kCopy));
+  village.add_alias("cluster:1", 0);
+  EXPECT_TRUE(serves(4)) << "it ignores where its list leads";
+}
+
+TEST_F(IdentityOwnLists, ALaterListEndsTheBar) {
+  kill(2);
+  files(4) = files(2);
+  start(4, {"typo:1"}, named("n2"));
+  ASSERT_TRUE(gets(4, HealthCode::kCopy));
+  set_list(4, {"n1:1"});
+  EXPECT_TRUE(serves(4));
+}
+
+TEST_F(IdentityOwnLists, AMemberThatCallsByItselfIsFollowed) {
+  kill(2);
+  files(4) = files(2);
+  start(4, {"typo:1"}, named("n2"));
+  ASSERT_TRUE(gets(4, HealthCode::kCopy));
+  set_list(0, {"n1:1", "n4:1"});
+  EXPECT_TRUE(serves(4)) << "it ignores the member's call";
+}
+
+TEST_F(IdentityOwnLists, NodesThatMoveOneByOneFindEachOther) {
+  kill(1);
+  files(3) = files(1);
+  start(3, own_list, named("n1"));
+  ASSERT_TRUE(gets(3, HealthCode::kCopy));
+  ASSERT_TRUE(soon([&] { return village.write_and_wait(2, "k", "new"); }));
+  kill(0);
+  kill(2);
+  files(4) = files(2);
+  start(4, own_list, named("n2"));
+  ASSERT_TRUE(serves(3) && serves(4)) << "the finding outlasts its cause";
+  EXPECT_EQ(village.read(3, "k"), "new");
 }
 
 // ---- only members ----

@@ -23,17 +23,6 @@ Term term_of(const consensus::Message& message) {
   return std::visit([](const auto& m) { return m.term; }, message);
 }
 
-// The sender of these is neither a member nor a survivor of this cluster.
-bool is_between_clusters(const PeerMessage& message) {
-  return std::holds_alternative<Refounded>(message) || std::holds_alternative<ShardHint>(message) ||
-         std::holds_alternative<SplitQuestion>(message) ||
-         std::holds_alternative<SplitAnswer>(message) ||
-         std::holds_alternative<ShardProbe>(message) ||
-         std::holds_alternative<ShardProbeAnswer>(message) ||
-         std::holds_alternative<ShardPublish>(message) ||
-         std::holds_alternative<ShardCallMessage>(message);
-}
-
 // What the leader submits, all must be able to apply.
 bool may_submit(std::string_view record, NodeId origin) {
   const machine::RecordHeader header = machine::RecordReader(record).header();

@@ -4,6 +4,7 @@
 // carries each lane of each pair over one ordered stream and reports when one broke.)
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -25,6 +26,9 @@ enum class OwnAddress : uint8_t {
   kThisNode,
   kOriginal,  // another process with this node's name and address
 };
+
+// A link that is cut dials again well within this time, and so learns of its refusal.
+inline constexpr Duration kCopyRefusalTime = std::chrono::seconds(10);
 
 class Network {
  public:
@@ -75,6 +79,11 @@ class Network {
   // The host from which another process with this node's name and address has lately connected, and
   // was refused. Empty: none has.
   virtual std::string clone_host() const { return {}; }
+  // Closes the connections that the process `incarnation` has dialled to this node. For
+  // kCopyRefusalTime, refuses its handshakes with the reason that it is a copy.
+  virtual void refuse_as_copy(NodeId /*incarnation*/) {}
+  // A node has refused a handshake of this incarnation in that way.
+  virtual bool is_refused_as_copy() const { return false; }
   // No one there is of interest any more: links to `address` may be closed.
   virtual void forget(const std::string& address) = 0;
 };

@@ -9,8 +9,9 @@
 namespace ram::node {
 namespace {
 
-// The wording is part of the peer format.
+// Both wordings are part of the peer format.
 constexpr std::string_view kCloneRefusal = "this node has the same name and address";
+constexpr std::string_view kCopyRefusal = "this node still hears the original of that copy";
 // After a refusal, or after an unrelated node has answered.
 constexpr Duration kProbeInterval = std::chrono::seconds(2);
 
@@ -18,10 +19,24 @@ constexpr Duration kProbeInterval = std::chrono::seconds(2);
 
 void CloneCheck::become(const net::Hello& self) {
   previous_ = std::exchange(self_, self).source;
+  is_refused_as_copy_ = false;
   end_probe();
 }
 
+void CloneCheck::refuse(NodeId incarnation) {
+  std::erase_if(refused_until_, [this](const auto& one) { return loop_.now() >= one.second; });
+  refused_until_[incarnation] = loop_.now() + kCopyRefusalTime;
+}
+
+void CloneCheck::on_refusal(std::string_view reason) {
+  if (reason == kCopyRefusal) is_refused_as_copy_ = true;
+}
+
 Status CloneCheck::admit(const net::PeerInfo& peer) {
+  const auto refused = refused_until_.find(peer.source);
+  if (refused != refused_until_.end() && loop_.now() < refused->second) {
+    return Status::invalid(std::string(kCopyRefusal));
+  }
   if (peer.source == self_.source || peer.source == previous_ || peer.name != self_.name ||
       peer.address != self_.address) {
     return {};

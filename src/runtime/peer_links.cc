@@ -256,6 +256,7 @@ net::LinkEvents PeerLinks::events_of(const std::string& address, Lane lane) {
   net::LinkEvents events;
   events.on_up = [this, address, lane](NodeId peer) { on_up(address, lane, peer); };
   events.on_down = [this, address, lane](std::string_view why) { on_down(address, lane, why); };
+  events.on_refusal = [this](std::string_view reason) { clone_check_.on_refusal(reason); };
   if (lane == Lane::kLog) {
     events.on_frame = [this](NodeId peer, SharedBytes frame) {
       if (const net::PeerInfo* from = inbound_.find(peer, Lane::kControl)) {

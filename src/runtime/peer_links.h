@@ -103,6 +103,11 @@ class PeerLinks final : public Network, private PeerRoutes::Io {
   }
   void end_own_address_probe() override { clone_check_.end_probe(); }
   std::string clone_host() const override { return clone_check_.clone_host(); }
+  void refuse_as_copy(NodeId incarnation) override {
+    clone_check_.refuse(incarnation);
+    inbound_.cut(incarnation, "it is a copy of a running member");
+  }
+  bool is_refused_as_copy() const override { return clone_check_.is_refused_as_copy(); }
   void forget(const std::string& address) override { routes_.forget(address); }
   std::optional<uint64_t> bytes_received(NodeId source, Lane lane) const override {
     return inbound_.bytes_received(source, lane);

@@ -116,6 +116,15 @@ def restart_copies(admin, copy):
         switch(copy, "off", *PODS)
         switch(copy, "on", *PODS)
         wait_for_copies(copy)
+    with admin.step("a power cut of the copy, while a pod of the original is down"):
+        admin.type("kubectl exec ram-0 -- ram transfer --to ram-0")
+        switch(admin, "off", "ram-2")
+        switch(copy, "off", *PODS)
+        switch(copy, "on", *PODS)
+        wait_for_copies(copy)
+        switch(admin, "on", "ram-2")
+        wait_until_all_serve(admin)
+    assert_voters(admin, 3)
 
 
 def assert_apart(admin, copy):

@@ -78,6 +78,14 @@ MemberDescription own_description(const LocalNode& node, NodeId member) {
   return description;
 }
 
+Standing question_of_member(const LocalNode& node, Nonce nonce) {
+  Standing standing;
+  standing.question = nonce;
+  standing.phase = Phase::kMember;
+  standing.description = encode_description(own_description(node, node.id()));
+  return standing;
+}
+
 // ---- as a member ----
 
 void DescriptionChanges::take_name() {

@@ -20,12 +20,15 @@
 #include "node/local_node.h"
 #include "node/membership/join_list.h"
 #include "node/peer/member_description.h"
+#include "node/peer/peer_message.h"
 
 namespace ram::node {
 
 // The description of `node`, without its token's hash. It may keep the memory limit that `member`
 // has in the configuration (memory/memory_limit.h).
 MemberDescription own_description(const LocalNode& node, NodeId member);
+// The question with which a node that has data finds out who runs at an address.
+Standing question_of_member(const LocalNode& node, Nonce nonce);
 
 class DescriptionChanges {
  public:

@@ -64,8 +64,13 @@ bool Incarnations::listens_to(Instant now, const std::string& address, const Hea
   HeardIncarnations& heard = node_.peers().incarnations();
   if (sender == member && member != node_.id() && heard.find(member) == nullptr) return true;
   const NodeId current = heard.incarnation_of(member);
-  if (sender != current || member == node_.id()) {
+  Rivals& rivals = membership_.rivals();
+  if (sender != current || member == node_.id() || rivals.is_copy(now, sender)) {
     const bool is_ours = node_.has_replica() && heading.cluster == node_.cluster();
+    const consensus::Server* const server =
+        is_ours ? node_.replica().latest().find(member) : nullptr;
+    const bool is_rival = server != nullptr && incarnation_of(*server) != sender;
+    if (is_rival) rivals.on_claim(now, *server, sender, address);
     const auto refuse = [&](Reason reason) {
       if (!address.empty()) node_.peers().reply(address, heading, IncarnationRefused{reason});
     };
@@ -74,10 +79,11 @@ bool Incarnations::listens_to(Instant now, const std::string& address, const Hea
       refuse(Reason::kSuperseded);
       return false;
     }
-    if (is_taken(now, heading)) {
-      if (is_ours && is_clone(now, heading)) refuse(Reason::kClone);
+    if (is_rival && rivals.is_copy(now, sender)) {
+      refuse(Reason::kClone);
       return false;
     }
+    if (is_taken(now, heading)) return false;
   }
   HeardIncarnations::Entry& entry = heard.entry_for(member);
   entry.heard = now;
@@ -86,7 +92,6 @@ bool Incarnations::listens_to(Instant now, const std::string& address, const Hea
   entry.incarnation = sender;
   entry.starts = heading.source_starts;
   if (History* const history = history_of(member)) {
-    history->rival = NodeId();
     if (const LogIndex match = node_.replica().match(member); match > history->acknowledged) {
       history->acknowledged = match;
       history->acknowledged_by = current;
@@ -112,18 +117,6 @@ bool Incarnations::is_taken(Instant now, const Heading& heading) const {
   const std::optional<Instant> last =
       entry != nullptr ? entry->heard : node_.peers().last_heard(member);
   return last && now - *last < node_.timeouts().silence;
-}
-
-// Messages can be late, so hearing two incarnations does not prove a clone. An echo does: it shows
-// that the other incarnation was running after the sender had started.
-bool Incarnations::is_clone(Instant now, const Heading& heading) {
-  if (heading.source == node_.id()) return node_.leads() && node_.is_described();
-  History* const history = history_of(heading.source);
-  if (history == nullptr || !node_.clock_trusted()) return false;
-  if (std::exchange(history->rival, heading.sender()) != heading.sender()) {
-    history->rival_since = now;
-  }
-  return node_.leases().leader().echo(heading.source) > history->rival_since;
 }
 
 // The request may be a late one of a dead incarnation, so a refusal removes nobody.

@@ -55,13 +55,10 @@ class Incarnations {
     Term term;
     LogIndex acknowledged;  // the member's match index, as of the last switch
     NodeId acknowledged_by;
-    NodeId rival;  // is ignored, since `rival_since`
-    Instant rival_since{};
   };
 
   bool listens_to(Instant now, const std::string& address, const Heading& heading);
   bool is_taken(Instant now, const Heading& heading) const;
-  bool is_clone(Instant now, const Heading& heading);
   bool is_refused(const Heading& heading, const DescriptionRequest& request);
   bool fits_this_incarnation(Frame& frame) const;
   bool is_above_own_level(const Frame& frame) const;

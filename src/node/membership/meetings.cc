@@ -8,7 +8,7 @@
 #include "base/limits.h"
 #include "node/membership/askers.h"
 #include "node/membership/description_changes.h"
-#include "node/membership/restart.h"
+#include "node/membership/own_list.h"
 #include "node/peer/standby_rotation.h"
 #include "node/persistence/persistence.h"
 #include "node/report/text.h"
@@ -212,10 +212,7 @@ std::set<std::string> Meetings::known_addresses() const {
 // is there, even if the address is a DNS name or an alias.
 void Meetings::ask(const std::set<std::string>& addresses) {
   if (addresses.empty()) return;
-  Standing standing;
-  standing.question = question();
-  standing.phase = Phase::kMember;
-  standing.description = encode_description(own_description(node_, node_.id()));
+  const Standing standing = question_of_member(node_, question());
   for (const std::string& address : addresses) node_.peers().post_as_stranger(address, standing);
 }
 

@@ -85,6 +85,8 @@ void Membership::enter(const machine::Parameters& parameters) {
 }
 
 void Membership::beat(Instant now, FunctionRef<std::string()> waiting_for) {
+  if (node_.peers().is_refused_as_copy()) heed_refusal_as_copy();
+  own_list_.beat();
   if (node_.has_replica()) {
     node_.peers().watch_leader(now, node_.leader_watch().observed_silence(
                                         now, node_.replica(), node_.timeouts().own_pause));
@@ -208,6 +210,7 @@ void Membership::resolved(Instant now, const std::string& name,
                           std::vector<std::string> addresses) {
   if (spent()) return;
   list_.on_resolved(name, addresses);
+  own_list_.on_list_change();
   parent_search_.on_resolved(name, addresses);
   founding_.on_resolved(now, name, std::move(addresses));
   node_.wake();
@@ -215,6 +218,7 @@ void Membership::resolved(Instant now, const std::string& name,
 
 void Membership::suggest_addresses(const std::vector<std::string>& addresses) {
   list_.replace(addresses);
+  own_list_.on_list_change();
   if (restart_.is_withheld_copy()) departure_.expel();  // the next incarnation tries again
   const bool resumes_bootstrap = node_.starts() != 0 && !node_.has_replica();
   if (!restart_.is_over() || resumes_bootstrap) founding_.add_known(addresses);
@@ -315,6 +319,7 @@ std::vector<std::string> Membership::addresses_of_members() const {
     addresses.insert(node_.peers().address_of(server.id));
   }
   addresses.erase(node_.options().address);
+  addresses.erase("");
   return {addresses.begin(), addresses.end()};
 }
 

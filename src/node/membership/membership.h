@@ -25,9 +25,11 @@
 #include "node/membership/last_copy.h"
 #include "node/membership/meetings.h"
 #include "node/membership/old_members.h"
+#include "node/membership/own_list.h"
 #include "node/membership/pair.h"
 #include "node/membership/removal.h"
 #include "node/membership/restart.h"
+#include "node/membership/rivals.h"
 #include "node/membership/shared_options.h"
 #include "node/membership/silence_marks.h"
 #include "node/membership/staying.h"
@@ -61,6 +63,7 @@ class Membership {
   const JoinList& join_list() const { return list_; }
   Meetings& meetings() { return meetings_; }
   const Meetings& meetings() const { return meetings_; }
+  Rivals& rivals() { return rivals_; }
   const Pair& pair() const { return pair_; }
   const LastCopy& last_copy() const { return last_copy_; }
   const SharedOptions& shared_options() const { return shared_options_; }
@@ -70,9 +73,13 @@ class Membership {
   // Sees each frame that comes from `address`, and may change it. True: no other part may see it.
   bool consume(Instant now, const std::string& address, Frame& frame) {
     if (restart_.is_withheld_copy()) return true;
+    if (own_list_.has_bar() && !own_list_.admit(now, address, frame, restart_.asked_at(frame))) {
+      return true;
+    }
     if (const auto* const report = std::get_if<StatusReport>(&frame.message)) {
       staying_.on_report(frame.heading, *report);
     } else if (const auto* const standing = std::get_if<Standing>(&frame.message)) {
+      if (rivals_.consume(now, address, frame.heading, *standing)) return true;
       stop_for_old_member(node_, founding_, address, frame.heading.cluster, *standing);
       watch_standing(now, {frame.heading.source, address}, frame.heading, *standing);
     }
@@ -213,6 +220,7 @@ class Membership {
   Founding::Self founding_self() const;
   void seek_membership(Instant now);
   void seek_parent(Instant now);
+  void heed_refusal_as_copy();
   void on_join_refusal(Instant now, const std::string& refusal);
   std::string no_join_note(const consensus::Configuration& members) const;
   bool is_outside_own_shard(const std::string& description) const;
@@ -257,6 +265,8 @@ class Membership {
   const ObstacleOf obstacle_of_;
 
   JoinList list_{node_.options().join};
+  OwnList own_list_{node_, list_};
+  Rivals rivals_{node_};
   Meetings meetings_{node_, list_};
   Founding founding_;
   Joining joining_;
@@ -269,7 +279,7 @@ class Membership {
   LastCopy last_copy_{node_};
   Staying staying_{node_, obstacle_of_};
   std::map<NodeId, Instant> restarted_empty_;  // when the fresh node was last heard, by member
-  Restart restart_{node_, founding_, joining_, departure_, list_, meetings_};
+  Restart restart_{node_, founding_, joining_, departure_, list_, own_list_, meetings_};
   bool has_closed_disk_ = false;  // the last write of this incarnation is queued
   Admission admission_;
   Removal removal_;

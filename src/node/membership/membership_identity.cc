@@ -9,6 +9,7 @@
 #include "base/limits.h"
 #include "node/membership/membership.h"
 #include "node/peer/member_description.h"
+#include "node/persistence/persistence.h"
 #include "node/report/text.h"
 
 namespace ram::node {
@@ -40,6 +41,19 @@ std::string same_name_note(const consensus::Configuration& members) {
 }
 
 }  // namespace
+
+// A member may refuse a described node because it has not yet learnt of that description.
+void Membership::heed_refusal_as_copy() {
+  if (spent() || departure_.begun()) return;
+  if (restart_.is_over() ? node_.is_described() : !restart_.asks_members()) return;
+  node_.log().warning("this node gives up its member id: the members still hear its original");
+  // The mark comes first. Without it, the next start would join as a new member.
+  Persistence& disk = *node_.persistence();
+  disk.mark_as_copy(true);
+  disk.give_up_id(disk.found().heir);
+  has_closed_disk_ = true;
+  departure_.expel();
+}
 
 void Membership::on_join_refusal(Instant now, const std::string& refusal) {
   constexpr std::string_view kSuffix = "-2";
@@ -88,6 +102,11 @@ std::vector<std::pair<HealthCode, std::string>> Membership::identity_reasons(Ins
     add(HealthCode::kSameName,
         "another process with this node's name and advertised address has connected from " + host +
             ", and was refused; it is probably a copy of this node, so stop it");
+  }
+  if (own_list_.has_bar() && (node_.no_quorum(now) || restart_.lacks_quorum(now))) {
+    add(HealthCode::kNoJoin,
+        own_list_.cause() + ", so it does not call them; " + own_list_.way_in());
+    return reasons;
   }
   // A copy must not be advised to list the cluster of its original.
   if (node_.is_member() && node_.is_described()) {

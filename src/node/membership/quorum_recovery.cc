@@ -59,7 +59,7 @@ std::string warning_of_second_cluster(const Rejections& running) {
 
 void QuorumRecovery::recover(Instant now, bool others_are_dead, Recovery::Done done) {
   const std::string awaited = membership_.restart().waiting_for(now);
-  if (membership_.restart().is_clone() && !membership_.spent() && !recovery_) {
+  if (membership_.restart().may_recover_alone() && !membership_.spent() && !recovery_) {
     recover_clone(now, {others_are_dead, NodeId(), Nonce(), std::move(done)});
   } else if (!node_.has_replica() && membership_.restart().lacks_quorum(now) &&
              !membership_.spent()) {
@@ -192,6 +192,7 @@ std::vector<std::string> QuorumRecovery::known_addresses() const {
   for (const Server& server : node_.replica().latest().servers) {
     addresses.push_back(node_.peers().address_of(server.id));
   }
+  std::erase(addresses, "");
   for (std::string& address : node_.peers().addresses_of_strangers()) {
     const bool is_new = std::find(addresses.begin(), addresses.end(), address) == addresses.end();
     if (is_new && addresses.size() < kSurvivorsMax) addresses.push_back(std::move(address));
@@ -311,7 +312,9 @@ void QuorumRecovery::continue_alone(Instant now, const Recovery::Self& self) {
             (self.was_receiving ? ", nor the snapshot that " + self.name + " was receiving" : "") +
             (self.complete_until.empty() ? "" : "; complete until " + self.complete_until);
   if (node_.machine().shards().self) report_ += "; this shard serves after `ram shard repair`";
-  if (is_of_clone_) {
+  if (is_of_clone_ && former_address(node_.persistence()->found()) != node_.options().address) {
+    report_ += "; this copy has asked no other node";
+  } else if (is_of_clone_) {
     report_ +=
         "; this copy has asked no other node, but its options still name the original. "
         "Restart it with its own --advertise and --advertise-client, and without the original's "

@@ -34,17 +34,6 @@ std::set<std::string> standbys_of_fleet(const consensus::Configuration& members)
 
 }  // namespace
 
-std::vector<std::string> stored_addresses(const Found& found) {
-  std::vector<std::string> addresses = found.heir.members;
-  for (const consensus::Server& server : found.members.servers) {
-    if (server.id == found.member) continue;
-    if (const auto member = decode_description(server.description)) {
-      addresses.push_back(member->address);
-    }
-  }
-  return addresses;
-}
-
 const Found& Restart::found() const {
   return node_.persistence()->found();
 }
@@ -56,7 +45,7 @@ bool Restart::keeps_id() const {
 // A clone reports `copy` once its mark is synced, or at once if the disk has no room for the mark.
 bool Restart::is_withheld() const {
   if (is_clone()) return node_.persistence()->is_synced() || node_.persistence()->is_full();
-  return stage_ == Stage::kWrongCluster || stage_ == Stage::kCopy;
+  return stage_ == Stage::kLeftOut || stage_ == Stage::kWrongCluster || stage_ == Stage::kCopy;
 }
 
 ClusterId Restart::own_cluster() const {
@@ -72,14 +61,16 @@ bool Restart::lacks_quorum(Instant now) const {
 
 bool Restart::turn(Instant now) {
   if (stage_ == Stage::kLoading && !node_.persistence()->is_loading()) on_loaded(now);
-  if (is_clone() && is_released_) {
+  if (may_recover_alone() && is_released_) {
     node_.peers().end_own_address_probe();
     join_address_.clear();
     return act(now);
   }
-  if (stage_ == Stage::kAsking || stage_ == Stage::kWrongCluster || is_clone()) {
-    check_own_address(now);
+  // A clone without its id stays out wherever its address leads, so it need not look.
+  if (stage_ == Stage::kAsking || stage_ == Stage::kWrongCluster || (is_clone() && keeps_id())) {
+    check_own_address();
   }
+  if (is_left_out(now)) return false;
   if (stage_ == Stage::kWrongCluster || (stage_ == Stage::kAsking && has_asked_enough(now))) {
     decide(now);
   }
@@ -111,6 +102,7 @@ void Restart::on_loaded(Instant now) {
                         "saved a snapshot from another node");
   }
   if (was_clone) return withhold_clone();
+  own_list_.on_loaded(found());
   stage_ = Stage::kAsking;
   if (found().has_state) ask();
 }
@@ -234,9 +226,7 @@ void Restart::beat(Instant now, bool is_fetching) {
 
 bool Restart::may_be_copy(Instant now) const {
   if (stage_ != Stage::kJoining || node_.has_replica() || now < listed_leader_until_) return false;
-  const consensus::Server* const stored = found().members.find(found().member);
-  const auto self = stored != nullptr ? decode_description(stored->description) : std::nullopt;
-  return !self || self->address != node_.options().address;
+  return former_address(found()) != node_.options().address;
 }
 
 // Nothing is stored, because the refused node may be the original.
@@ -250,7 +240,7 @@ void Restart::withhold_copy(const std::string& original) {
 }
 
 // Only an answer changes anything: the original may be down, and this node may be behind NAT.
-void Restart::check_own_address(Instant now) {
+void Restart::check_own_address() {
   own_address_ = node_.peers().probe_own_address();
   if (own_address_ == OwnAddress::kOriginal && !is_clone()) {
     node_.persistence()->mark_as_copy(true);
@@ -258,10 +248,25 @@ void Restart::check_own_address(Instant now) {
   } else if (own_address_ == OwnAddress::kThisNode && is_clone()) {
     node_.log().info(node_.options().address + " now leads to this node, so it starts");
     node_.persistence()->mark_as_copy(false);
-    stage_ = Stage::kAsking;
-    heard_ = now;
-    if (found().has_state) ask();
+    departure_.expel();  // the members may still refuse this incarnation
   }
+}
+
+// Nothing is stored, and the node keeps its id: the others may be about to move too.
+bool Restart::is_left_out(Instant now) {
+  if (stage_ != Stage::kAsking && stage_ != Stage::kLeftOut) return false;
+  if (!join_address_.empty() || !own_list_.is_left_out(now)) {
+    stage_ = Stage::kAsking;
+    return false;
+  }
+  if (stage_ == Stage::kAsking && now - heard_ >= node_.timeouts().no_quorum) {
+    stage_ = Stage::kLeftOut;
+    withheld_for_ = found().directory + " is a copy of " + node_.options().name +
+                    ", or has been moved: " + own_list_.cause() +
+                    ", although their cluster runs at " + own_list_.answered_at();
+    node_.log().error(why_withheld().second);
+  }
+  return true;
 }
 
 void Restart::withhold_clone() {
@@ -322,8 +327,16 @@ void Restart::ask() {
     Nonce& nonce = questions_[address].nonce;
     if (!nonce) nonce = Nonce(node_.draw_random() | kRestartQuestionBit);
     standing.question = nonce;
-    node_.peers().post_as(found().cluster, address, NodeId(), standing);
+    node_.peers().ask_at_start(found().cluster, address, standing);
   }
+}
+
+std::string Restart::asked_at(const Frame& frame) const {
+  const auto* const standing = std::get_if<Standing>(&frame.message);
+  for (const auto& [address, question] : questions_) {
+    if (standing != nullptr && standing->answer == question.nonce) return address;
+  }
+  return "";
 }
 
 bool Restart::consume(Instant now, const std::string& address, const Frame& frame) {
@@ -428,8 +441,16 @@ std::pair<HealthCode, std::string> Restart::why_withheld() const {
             withheld_for_ +
                 "; stop this node, and read the copy with `ram dump --data-dir`, or make it a "
                 "cluster of its own with `ram recover --others-are-dead` and then its own "
-                "--advertise. If this node is the original, stop the other one: this node starts "
-                "once that address leads to it"};
+                "--advertise. If this node is the original, stop the other one" +
+                (keeps_id() ? ": this node starts once that address leads to it"
+                            : ", and restart this one on an empty data directory")};
+  }
+  if (stage_ == Stage::kLeftOut) {
+    return {HealthCode::kCopy,
+            withheld_for_ +
+                "; stop a copy, or make it a cluster of its own with `ram recover "
+                "--others-are-dead`; " +
+                own_list_.way_in()};
   }
   if (!is_withheld_copy()) {
     return {HealthCode::kWrongCluster,
@@ -504,6 +525,7 @@ std::string Restart::waiting_for(Instant now) const {
            "as soon as it stops or restarts, so stop this node now if it is a copy";
   }
   if (stage_ != Stage::kAsking) return "";
+  if (own_list_.is_left_out(now)) return "its --join to lead to its cluster";
   const std::vector<std::string> silent = silent_addresses(now);
   return silent.empty() ? "a leader" : "other members; no answer from " + as_line(silent);
 }

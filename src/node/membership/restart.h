@@ -9,9 +9,10 @@
 //
 // To change between the last two, the incarnation ends and the next one loads the directory again.
 //
-// Two mistakes withhold the start (docs/internals/identity.md): the directory is a copy of a
-// running node's, or this node is an only member and its list means another cluster. A *clone* is a
-// copy that also has the advertised address of its original.
+// Three mistakes withhold the start (docs/internals/identity.md): the directory is a copy of a
+// running node's, this node has moved and only barred addresses have a quorum, or it is an only
+// member and its list means another cluster. A *clone* is a copy that also has the advertised
+// address of its original.
 //
 // A node that has data, or does not know yet, never answers a bootstrap as fresh.
 //
@@ -31,25 +32,22 @@
 #include "node/membership/join_list.h"
 #include "node/membership/joining.h"
 #include "node/membership/meetings.h"
+#include "node/membership/own_list.h"
 #include "node/report/rejections.h"
 
 namespace ram::node {
-
-struct Found;
-
-// The stored addresses of the other members, and of a cluster that was recovered from theirs.
-std::vector<std::string> stored_addresses(const Found& found);
 
 class Restart {
  public:
   // All references outlive this object.
   Restart(LocalNode& node, Founding& founding, Joining& joining, Departure& departure,
-          const JoinList& list, Meetings& meetings)
+          const JoinList& list, OwnList& own_list, Meetings& meetings)
       : node_(node),
         founding_(founding),
         joining_(joining),
         departure_(departure),
         list_(list),
+        own_list_(own_list),
         meetings_(meetings),
         stage_(node.options().disk != nullptr ? Stage::kLoading : Stage::kOver) {}
 
@@ -61,6 +59,12 @@ class Restart {
   // It calls and answers nobody.
   bool is_withheld_copy() const { return stage_ == Stage::kCopy || is_clone(); }
   bool is_clone() const { return stage_ == Stage::kClone; }
+  // It is withheld, and `ram recover` makes it a cluster of its own without a survey.
+  bool may_recover_alone() const { return is_clone() || stage_ == Stage::kLeftOut; }
+  // It still wants to get into the cluster of its directory. Requires: !is_over().
+  bool asks_members() const {
+    return stage_ != Stage::kLoading && !is_withheld_copy() && !is_released_;
+  }
   // Requires: is_withheld().
   std::pair<HealthCode, std::string> why_withheld() const;
   bool is_survivor() const { return stage_ == Stage::kSurviving; }
@@ -79,12 +83,15 @@ class Restart {
   // This incarnation calls and answers nobody from now on. Requires: may_be_copy().
   void withhold_copy(const std::string& original);
 
-  // The next turn() makes this node a survivor, without its member id. Requires: is_clone(), and
-  // Found::has_state.
+  // The next turn() makes this node a survivor, without its member id. Requires:
+  // may_recover_alone(), and Found::has_state.
   void release_for_recovery() { is_released_ = true; }
 
   // Tells the node at `address` that this one is starting from its directory.
   void answer(const std::string& address, const Heading& heading, Nonce question);
+
+  // The address at which this node asked the question that `frame` answers. Empty: there is none.
+  std::string asked_at(const Frame& frame) const;
 
   // These require !is_over().
   // In each pass. True: the caller must start a replica from the loaded data.
@@ -97,6 +104,7 @@ class Restart {
   enum class Stage : uint8_t {
     kLoading,
     kAsking,
+    kLeftOut,
     kWrongCluster,
     kCopy,
     kClone,
@@ -119,7 +127,8 @@ class Restart {
   const Found& found() const;
   bool keeps_id() const;
   void on_loaded(Instant now);
-  void check_own_address(Instant now);
+  void check_own_address();
+  bool is_left_out(Instant now);
   void withhold_clone();
   void stop_asking();
   std::set<std::string> addresses_to_ask() const;
@@ -144,6 +153,7 @@ class Restart {
   Joining& joining_;
   Departure& departure_;
   const JoinList& list_;
+  OwnList& own_list_;
   Meetings& meetings_;
   Stage stage_;
   std::map<std::string, Question> questions_;     // by address

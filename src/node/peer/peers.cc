@@ -43,6 +43,16 @@ bool is_said_to_strangers(const PeerMessage& message) {
   return std::holds_alternative<JoinAnswer>(message) || std::holds_alternative<Removed>(message);
 }
 
+bool is_between_clusters(const PeerMessage& message) {
+  return std::holds_alternative<Refounded>(message) || std::holds_alternative<ShardHint>(message) ||
+         std::holds_alternative<SplitQuestion>(message) ||
+         std::holds_alternative<SplitAnswer>(message) ||
+         std::holds_alternative<ShardProbe>(message) ||
+         std::holds_alternative<ShardProbeAnswer>(message) ||
+         std::holds_alternative<ShardPublish>(message) ||
+         std::holds_alternative<ShardCallMessage>(message);
+}
+
 void Peers::enter(ClusterId cluster, const consensus::Replica& replica, const Timeouts& timeouts) {
   cluster_ = cluster;
   replica_ = &replica;
@@ -213,10 +223,16 @@ void Peers::post(const std::string& address, NodeId to, const PeerMessage& messa
 
 void Peers::post_as(ClusterId cluster, const std::string& address, NodeId to,
                     const PeerMessage& message) {
+  if (address.empty() || (!may_call(address) && !is_between_clusters(message))) return;
   network_.send(address, lane_of(message), encode_frame(heading_to(cluster, to), message));
 }
 
+void Peers::ask_at_start(ClusterId cluster, const std::string& address, const Standing& question) {
+  network_.send(address, lane_of(question), encode_frame(heading_to(cluster, NodeId()), question));
+}
+
 void Peers::post_as_stranger(const std::string& address, const PeerMessage& message) {
+  if (!may_call(address)) return;
   const Heading heading{ClusterId(), resumed_incarnation_ ? resumed_incarnation_ : self_, NodeId()};
   network_.send(address, lane_of(message), encode_frame(heading, message));
 }
@@ -290,6 +306,14 @@ void Peers::connect_voters() {
   }
 }
 
+// ---- barred addresses ----
+
+bool Peers::allow(const std::string& address) {
+  if (!allowed_) return true;
+  if (allowed_->size() < kPeerLinksMax) allowed_->insert(address);
+  return allowed_->contains(address);
+}
+
 // ---- addresses and last contact ----
 
 std::string Peers::address_of(NodeId node) const {
@@ -302,8 +326,15 @@ std::string Peers::address_of(NodeId node) const {
   return stranger == strangers_.end() ? "" : stranger->second.address;
 }
 
-// Every message needs the address, so the decoded description is cached.
 const std::string& Peers::address_in(const Server& server) const {
+  const std::string& address = announced_address(server);
+  if (!allowed_ || allowed_->contains(address)) return address;
+  static const std::string kUnknown;
+  return kUnknown;
+}
+
+// Every message needs the address, so the decoded description is cached.
+const std::string& Peers::announced_address(const Server& server) const {
   // Until a resumed member is described, its handshake overrides the configuration.
   if (const auto* heard = incarnations_.find(server.id);
       heard != nullptr && !heard->address.empty() && heard->starts > starts_of(server)) {
@@ -322,6 +353,7 @@ std::vector<std::string> Peers::addresses_of_members() const {
   for (const Server& server : replica_->latest().servers) {
     if (server.id != self_) addresses.push_back(address_in(server));
   }
+  std::erase(addresses, "");
   return addresses;
 }
 

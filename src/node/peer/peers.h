@@ -21,6 +21,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -75,6 +76,8 @@ class Peers {
   // The same, with `cluster` as the sender's cluster.
   void post_as(ClusterId cluster, const std::string& address, NodeId to,
                const PeerMessage& message);
+  // The same, to any node, even at a barred address.
+  void ask_at_start(ClusterId cluster, const std::string& address, const Standing& question);
   // Sends without a cluster or a member id, so that no receiver mistakes this node for a member.
   void post_as_stranger(const std::string& address, const PeerMessage& message);
   // Sends to the incarnation that sent `heading`, even if this node listens to another one.
@@ -96,12 +99,29 @@ class Peers {
   void carry_to_leader(NodeId source, const PeerMessage& message);
   // Opens the links that this node would need after an election, so that no handshake delays it.
   void connect_voters();
-  void connect(const std::string& address, Lane lane) { network_.connect(address, lane); }
+  void connect(const std::string& address, Lane lane) {
+    if (may_call(address)) network_.connect(address, lane);
+  }
   void forget(const std::string& address) { network_.forget(address); }
   // As Network::locate(), for a member whose incarnation is not known.
   void locate(const std::string& address) { network_.locate(address, NodeId()); }
   OwnAddress probe_own_address() { return network_.probe_own_address(); }
   void end_own_address_probe() { network_.end_own_address_probe(); }
+  void refuse_as_copy(NodeId incarnation) { network_.refuse_as_copy(incarnation); }
+  bool is_refused_as_copy() const { return network_.is_refused_as_copy(); }
+
+  // ---- barred addresses (membership/own_list.h) ----
+
+  // Bars every address that is not allowed afterwards. A member there gets no message, and its
+  // address counts as unknown, so that it is not passed on either.
+  void begin_bar() { allowed_.emplace(); }
+  // False: too many addresses are allowed already.
+  bool allow(const std::string& address);
+  void end_bar() { allowed_.reset(); }
+  bool has_bar() const { return allowed_.has_value(); }
+  bool may_call(const std::string& address) const {
+    return !address.empty() && (!allowed_ || allowed_->contains(address));
+  }
 
   // ---- addresses and last contact ----
 
@@ -151,7 +171,9 @@ class Peers {
   };
 
   bool is_member(NodeId node) const { return replica_->latest().find(node) != nullptr; }
+  // Empty: it is not known, or barred.
   const std::string& address_in(const consensus::Server& server) const;
+  const std::string& announced_address(const consensus::Server& server) const;
   void note_stranger(Instant now, const Peer& from);
   Heading heading_to(ClusterId cluster, NodeId to) const {
     Heading heading{cluster, self_, to, resumed_incarnation_, starts_};
@@ -190,10 +212,13 @@ class Peers {
   // The last message that this node has relayed, by source and destination.
   std::map<std::pair<NodeId, NodeId>, Relayed> relayed_;
   uint64_t turn_ = 0;
+  std::optional<std::set<std::string>> allowed_;  // nullopt: nothing is barred
   mutable std::map<NodeId, Decoded> decoded_;
 };
 
 // Whether `message` is an answer to a stranger. The stranger accepts it from any carrier.
 bool is_said_to_strangers(const PeerMessage& message);
+// Whether the sender of `message` is neither a member nor a survivor of the receiver's cluster.
+bool is_between_clusters(const PeerMessage& message);
 
 }  // namespace ram::node

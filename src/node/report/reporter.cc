@@ -542,6 +542,8 @@ std::vector<Member> Reporter::members(Instant now) const {
     std::optional<Member> described = describe(server.id, server.description);
     if (!described) continue;
     Member& member = *described;
+    // That may be the original of a copy, to which no client may be sent.
+    if (!node_.peers().may_call(member.address)) member.client.clear();
     if (const std::optional<size_t> set =
             limit_set_by(incarnation_of(server), node_.slot().current())) {
       member.memory_bytes_max = *set == SIZE_MAX ? 0 : *set;
