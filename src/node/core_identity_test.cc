@@ -358,6 +358,28 @@ TEST_F(IdentityOwnLists, ARecoveryMakesTheCopiesAClusterOfTheirOwn) {
   for (size_t at = 0; at < 3; ++at) EXPECT_EQ(village.read(at, "k"), "old");
 }
 
+TEST_F(IdentityOwnLists, ACopyThatHasHeardOfTheRecoveryStillKeepsToItsList) {
+  start_copies();
+  ASSERT_TRUE(gets(3, HealthCode::kCopy) && gets(4, HealthCode::kCopy));
+  village.limit_bulk_links(1);  // so that it gets no snapshot
+  ASSERT_TRUE(recovers(3, HealthCode::kCopy));
+  ASSERT_TRUE(soon([&] { return village.lines_with("was recovered elsewhere") > 0; }));
+  village.run(50ms);
+  kill(3);
+  kill(2);
+  start(4, own_list, named("n2"));
+  EXPECT_TRUE(gets(4, HealthCode::kCopy));
+}
+
+TEST_F(IdentityOwnLists, AListedNameThatResolvesToAStoredAddressEndsTheBar) {
+  kill(1);
+  kill(2);
+  files(4) = files(2);
+  start(4, {"name-of-n1:1"}, named("n2"));
+  village.core(4).membership().resolved(village.now(), "name-of-n1:1", {"name-of-n1:1"}, {"n1:1"});
+  EXPECT_TRUE(serves(4));
+}
+
 TEST_F(IdentityOwnLists, AMovedNodeNamesTheListThatLetsItIn) {
   const uint64_t member = status(2).id;
   kill(2);

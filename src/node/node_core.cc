@@ -123,13 +123,14 @@ Status NodeCore::refusal_of_operators(Instant now) const {
   if (!node_.has_replica() || (unheard && !node_.is_member())) {
     const std::string advice = "; `ram status` says what it waits for";
     if (membership_.restart().is_withheld()) {
-      const std::string cause = membership_.restart().why_withheld().first == HealthCode::kCopy
-                                    ? "its data directory is a copy of a running node's"
-                                    : "its --join leads to another cluster";
+      const Restart& restart = membership_.restart();
+      const std::string cause =
+          restart.is_withheld_copy()    ? "its data directory is a copy of a running node's"
+          : restart.may_recover_alone() ? "it has moved, or its data directory is a copy"
+                                        : "its --join leads to another cluster";
       const Status waits = Status::joining("this node waits for an operator, because " + cause +
                                            "; `ram status` says what to do");
-      return membership_.restart().may_recover_alone() ? with_reason(Reason::kDataDirectory, waits)
-                                                       : waits;
+      return restart.may_recover_alone() ? with_reason(Reason::kDataDirectory, waits) : waits;
     }
     if (!membership_.restart().is_over()) {
       const Rejections running = membership_.restart().rejections(now);

@@ -19,6 +19,14 @@ net::Address address_of(const std::string& text) {
   return *address;
 }
 
+std::vector<std::string> texts_of(const std::vector<net::Endpoint>& endpoints) {
+  std::vector<std::string> hosts;
+  for (const net::Endpoint& endpoint : endpoints) hosts.push_back(endpoint.text());
+  std::sort(hosts.begin(), hosts.end());
+  if (hosts.size() > kJoinListMax) hosts.resize(kJoinListMax);
+  return hosts;
+}
+
 }  // namespace
 
 Directory::Entry::Entry(net::Loop& loop, std::string name_given)
@@ -44,11 +52,7 @@ std::vector<std::string> Directory::hosts(const std::string& name,
                                      [](const net::Endpoint& one) { return one.is_ipv6(); });
   const auto of_ipv4 = static_cast<ptrdiff_t>(endpoints.size()) - of_ipv6;
   if (of_ipv4 <= 1 && of_ipv6 <= 1) return {name};
-  std::vector<std::string> hosts;
-  for (const net::Endpoint& endpoint : endpoints) hosts.push_back(endpoint.text());
-  std::sort(hosts.begin(), hosts.end());
-  if (hosts.size() > kJoinListMax) hosts.resize(kJoinListMax);
-  return hosts;
+  return texts_of(endpoints);
 }
 
 void Directory::ask(Entry& entry) {
@@ -64,7 +68,7 @@ void Directory::ask(Entry& entry) {
                        if (!answer.ok()) return on_failure(entry, answer.status().message());
                        if (unresolved_.erase(entry.name) > 0)
                          log_.info(entry.name + " resolves now");
-                       answer_(entry.name, hosts(entry.name, *answer));
+                       answer_(entry.name, hosts(entry.name, *answer), texts_of(*answer));
                      });
 }
 

@@ -24,8 +24,10 @@ namespace ram::node {
 
 class Directory {
  public:
-  // `name` as in the list. The addresses of several hosts; for one host, `name` itself.
-  using Answer = std::function<void(const std::string& name, std::vector<std::string> addresses)>;
+  // `name` as in the list. The addresses of several hosts; for one host, `name` itself. `ips` has
+  // every IP:PORT of the answer.
+  using Answer = std::function<void(const std::string& name, std::vector<std::string> addresses,
+                                    const std::vector<std::string>& ips)>;
 
   // Asks now, and every second. A name that stops resolving is logged once. `log` outlives this.
   Directory(net::Loop& loop, Log& log, const std::vector<std::string>& names, Answer answer);

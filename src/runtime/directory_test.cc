@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <string>
 #include <vector>
 
@@ -41,8 +42,9 @@ TEST(Directory, AsksAgainAndAgain) {
   size_t answers = 0;
   net::TestLog log;
   const Directory directory(loop, log, {"localhost:7"},
-                            [&](const std::string& name, const List& addresses) {
+                            [&](const std::string& name, const List& addresses, const List& ips) {
                               EXPECT_EQ(name, "localhost:7");
+                              EXPECT_EQ(std::ranges::count(ips, "127.0.0.1:7"), 1);
                               EXPECT_FALSE(addresses.empty());
                               ++answers;
                             });

@@ -493,8 +493,9 @@ void Runtime::make_core() {
                                      loop_->clock(), *links_, *log_);
   core_->take_over(std::move(remains));
   core_->start(loop_->now());
-  const auto resolved = [this](const std::string& name, std::vector<std::string> addresses) {
-    core_->membership().resolved(loop_->now(), name, std::move(addresses));
+  const auto resolved = [this](const std::string& name, std::vector<std::string> addresses,
+                               const std::vector<std::string>& ips) {
+    core_->membership().resolved(loop_->now(), name, std::move(addresses), ips);
     news_ = true;
   };
   directory_ = std::make_unique<Directory>(*loop_, *log_, names, resolved);

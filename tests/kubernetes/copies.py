@@ -132,6 +132,10 @@ def assert_apart(admin, copy):
     for name in PODS:
         report = json.dumps(copy.report(copy.site.pod(name)))
         assert f".{copy.site.name}.svc:6379" in report and f".{admin.site.name}.svc" not in report
+    assert_writes_apart(admin, copy)
+
+
+def assert_writes_apart(admin, copy):
     writes = copy.writer.written.copy()
     assert admin.writer.count_missing(writes) == len(writes), "the original has writes of the copy"
 
@@ -152,10 +156,15 @@ def copy_durable(admin):
     with admin.step("restore the namespace under another name"):
         backup.restore(copy)
         wait_for_copies(copy)
-    crash_and_cut_power(admin, "beside the copy")
     with admin.step("a rollout beside the copy"):
         admin.type("kubectl rollout restart statefulset/ram")
     restart_copies(admin, copy)
+    crash_and_cut_power(admin, "beside the copy")
+    with admin.step("the copy has started during that outage, and stays apart"):
+        wait_until_all_serve(copy)
+        copy.start_writer(first_key=2 * 10**9)
+        copy.writer.stop()
+    assert_writes_apart(admin, copy)
     drill(admin, copy, backup)
     crash_and_cut_power(admin, "beside the drill")
     crash_and_cut_power(copy, "in the drill")

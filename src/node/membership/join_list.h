@@ -19,18 +19,29 @@ class JoinList {
     entries_ = std::move(entries);
     is_replaced_ = true;
   }
-  void on_resolved(const std::string& name, const std::vector<std::string>& addresses) {
+  // `addresses` has only `name` if that stands for one host. `ips` then has its IP:PORT.
+  void on_resolved(const std::string& name, const std::vector<std::string>& addresses,
+                   const std::vector<std::string>& ips) {
     if (!addresses.empty()) resolved_[name] = addresses;
+    ips_[name] = ips.empty() ? addresses : ips;
   }
 
   const std::vector<std::string>& entries() const { return entries_; }
   bool is_replaced() const { return is_replaced_; }
   std::set<std::string> addresses() const { return addresses_of(entries_); }
+  std::set<std::string> ip_addresses() const { return expand(entries_, ips_); }
   // `list`, in which each DNS name that this node has resolved stands for its addresses.
   std::set<std::string> addresses_of(const std::vector<std::string>& list) const {
+    return expand(list, resolved_);
+  }
+
+ private:
+  using ByName = std::map<std::string, std::vector<std::string>>;
+
+  static std::set<std::string> expand(const std::vector<std::string>& list, const ByName& names) {
     std::set<std::string> result;
     for (const std::string& entry : list) {
-      if (const auto name = resolved_.find(entry); name != resolved_.end()) {
+      if (const auto name = names.find(entry); name != names.end()) {
         result.insert(name->second.begin(), name->second.end());
       } else {
         result.insert(entry);
@@ -39,9 +50,9 @@ class JoinList {
     return result;
   }
 
- private:
   std::vector<std::string> entries_;
-  std::map<std::string, std::vector<std::string>> resolved_;
+  ByName resolved_;
+  ByName ips_;
   bool is_replaced_ = false;
 };
 

@@ -206,10 +206,10 @@ Founding::Self Membership::founding_self() const {
   return self;
 }
 
-void Membership::resolved(Instant now, const std::string& name,
-                          std::vector<std::string> addresses) {
+void Membership::resolved(Instant now, const std::string& name, std::vector<std::string> addresses,
+                          const std::vector<std::string>& ips) {
   if (spent()) return;
-  list_.on_resolved(name, addresses);
+  list_.on_resolved(name, addresses, ips);
   own_list_.on_list_change();
   parent_search_.on_resolved(name, addresses);
   founding_.on_resolved(now, name, std::move(addresses));

@@ -95,7 +95,9 @@ class Membership {
   // In each pass of a node with a disk, even if it is spent. As Restart::turn().
   bool turn_disk(Instant now);
   void on_time(Instant now) { founding_.on_time(now); }
-  void resolved(Instant now, const std::string& name, std::vector<std::string> addresses);
+  // As JoinList::on_resolved().
+  void resolved(Instant now, const std::string& name, std::vector<std::string> addresses,
+                const std::vector<std::string>& ips = {});
   // Replaces the list of a running node.
   void suggest_addresses(const std::vector<std::string>& addresses);
   // With each heartbeat. `waiting_for` describes the node's state for the log.

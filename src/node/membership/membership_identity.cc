@@ -9,7 +9,6 @@
 #include "base/limits.h"
 #include "node/membership/membership.h"
 #include "node/peer/member_description.h"
-#include "node/persistence/persistence.h"
 #include "node/report/text.h"
 
 namespace ram::node {
@@ -43,14 +42,11 @@ std::string same_name_note(const consensus::Configuration& members) {
 }  // namespace
 
 // A member may refuse a described node because it has not yet learnt of that description.
+// While a node is starting, Restart heeds the refusal.
 void Membership::heed_refusal_as_copy() {
   if (spent() || departure_.begun()) return;
-  if (restart_.is_over() ? node_.is_described() : !restart_.asks_members()) return;
-  node_.log().warning("this node gives up its member id: the members still hear its original");
-  // The mark comes first. Without it, the next start would join as a new member.
-  Persistence& disk = *node_.persistence();
-  disk.mark_as_copy(true);
-  disk.give_up_id(disk.found().heir);
+  if (restart_.is_over() ? node_.is_described() : !restart_.seeks_leader()) return;
+  restart_.store_refusal();
   has_closed_disk_ = true;
   departure_.expel();
 }

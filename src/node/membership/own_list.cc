@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <optional>
+#include <utility>
 #include <variant>
 
 #include "node/peer/member_description.h"
@@ -15,10 +16,8 @@ namespace {
 // Any one stored address ends the bar, so the advice need not name a whole fleet.
 constexpr size_t kAdvisedAddressesMax = 5;
 
-}  // namespace
-
-std::vector<std::string> stored_addresses(const Found& found) {
-  std::vector<std::string> addresses = found.heir.members;
+std::vector<std::string> addresses_of_others(const Found& found) {
+  std::vector<std::string> addresses;
   for (const consensus::Server& server : found.members.servers) {
     if (server.id == found.member) continue;
     if (const auto member = decode_description(server.description)) {
@@ -28,20 +27,25 @@ std::vector<std::string> stored_addresses(const Found& found) {
   return addresses;
 }
 
-std::string former_address(const Found& found) {
-  const consensus::Server* const stored = found.members.find(found.member);
-  const auto self = stored != nullptr ? decode_description(stored->description) : std::nullopt;
-  return self ? self->address : "";
+}  // namespace
+
+std::vector<std::string> stored_addresses(const Found& found) {
+  std::vector<std::string> addresses = found.heir.members;
+  for (std::string& address : addresses_of_others(found)) addresses.push_back(std::move(address));
+  return addresses;
 }
 
 // ---- the bar begins and ends ----
 
 void OwnList::on_loaded(const Found& found) {
   cluster_ = found.cluster;
-  stored_ = stored_addresses(found);
-  former_ = former_address(found);
+  // An heir's addresses do not count, because they may be those of other copies.
+  stored_ = addresses_of_others(found);
+  former_ = found.address;
   // The list of a shard's copy never names the parent, whose member it is.
-  if (!found.has_state || found.is_copy || stored_.empty()) return;
+  if (found.is_copy || stored_.empty()) return;
+  // A damaged directory may show only a snapshot from before this node's admission.
+  if (former_.empty() && !found.has_state) return;
   if (former_ == node_.options().address || !is_list_of_its_own()) return;
   node_.peers().begin_bar();
   allow_list();
@@ -58,7 +62,7 @@ bool OwnList::is_list_of_its_own() const {
   const auto leads_back = [&](const std::string& one) { return is_other(one) && is_stored(one); };
   return std::ranges::any_of(list_.entries(), is_other) &&
          std::ranges::none_of(list_.entries(), leads_back) &&
-         std::ranges::none_of(list_.addresses(), leads_back);
+         std::ranges::none_of(list_.ip_addresses(), leads_back);
 }
 
 void OwnList::on_list_change() {
@@ -125,8 +129,9 @@ bool OwnList::admit(Instant now, const std::string& address, Frame& frame,
       if (heir->ancestor == cluster_) on_quorum_at(now, address);
       return true;  // Meetings believes it only if the list leads there
     }
-    // It calls by itself, or answers at an address that this node may call.
-    if (standing != nullptr && standing->answer) {
+    // It calls by itself, or answers at an address that this node may call. A caller that names no
+    // cluster may be a new node at a stored address.
+    if ((standing != nullptr && standing->answer) || (cluster_ && heading.cluster == cluster_)) {
       on_named(address);
     } else {
       allow(address);

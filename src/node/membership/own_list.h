@@ -24,8 +24,6 @@ struct Found;
 
 // The stored addresses of the other members, and of a cluster that was recovered from theirs.
 std::vector<std::string> stored_addresses(const Found& found);
-// The node's own stored address. Empty: the stored configuration lacks this node.
-std::string former_address(const Found& found);
 
 class OwnList {
  public:
@@ -64,7 +62,7 @@ class OwnList {
   LocalNode& node_;
   const JoinList& list_;
   ClusterId cluster_;
-  std::vector<std::string> stored_;  // of the others
+  std::vector<std::string> stored_;  // of the other members
   std::string former_;
   std::string answered_at_;
   Instant left_out_until_ = Instant::min();

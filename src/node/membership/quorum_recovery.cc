@@ -312,7 +312,7 @@ void QuorumRecovery::continue_alone(Instant now, const Recovery::Self& self) {
             (self.was_receiving ? ", nor the snapshot that " + self.name + " was receiving" : "") +
             (self.complete_until.empty() ? "" : "; complete until " + self.complete_until);
   if (node_.machine().shards().self) report_ += "; this shard serves after `ram shard repair`";
-  if (is_of_clone_ && former_address(node_.persistence()->found()) != node_.options().address) {
+  if (is_of_clone_ && node_.persistence()->found().address != node_.options().address) {
     report_ += "; this copy has asked no other node";
   } else if (is_of_clone_) {
     report_ +=

@@ -39,7 +39,8 @@ const Found& Restart::found() const {
 }
 
 bool Restart::keeps_id() const {
-  return found().start == DiskStatus::Start::kResumed && !was_recovered_elsewhere_ && !is_released_;
+  return found().start == DiskStatus::Start::kResumed && !was_recovered_elsewhere_ &&
+         !is_released_ && !is_refused_;
 }
 
 // A clone reports `copy` once its mark is synced, or at once if the disk has no room for the mark.
@@ -66,8 +67,7 @@ bool Restart::turn(Instant now) {
     join_address_.clear();
     return act(now);
   }
-  // A clone without its id stays out wherever its address leads, so it need not look.
-  if (stage_ == Stage::kAsking || stage_ == Stage::kWrongCluster || (is_clone() && keeps_id())) {
+  if (stage_ == Stage::kAsking || stage_ == Stage::kWrongCluster || is_clone()) {
     check_own_address();
   }
   if (is_left_out(now)) return false;
@@ -226,7 +226,7 @@ void Restart::beat(Instant now, bool is_fetching) {
 
 bool Restart::may_be_copy(Instant now) const {
   if (stage_ != Stage::kJoining || node_.has_replica() || now < listed_leader_until_) return false;
-  return former_address(found()) != node_.options().address;
+  return found().address != node_.options().address;
 }
 
 // Nothing is stored, because the refused node may be the original.
@@ -245,11 +245,24 @@ void Restart::check_own_address() {
   if (own_address_ == OwnAddress::kOriginal && !is_clone()) {
     node_.persistence()->mark_as_copy(true);
     withhold_clone();
-  } else if (own_address_ == OwnAddress::kThisNode && is_clone()) {
+  } else if (node_.peers().is_refused_as_copy() && !is_clone()) {
+    store_refusal();
+    withhold_clone();
+  } else if (own_address_ == OwnAddress::kThisNode && is_clone() && keeps_id()) {
     node_.log().info(node_.options().address + " now leads to this node, so it starts");
     node_.persistence()->mark_as_copy(false);
     departure_.expel();  // the members may still refuse this incarnation
   }
+}
+
+// The id goes too, because a hosts file may lead a clone's address to itself. The mark comes first:
+// without it, the next start would join as a new member.
+void Restart::store_refusal() {
+  node_.log().warning("this node gives up its member id: the members still hear its original");
+  is_refused_ = true;
+  Persistence& disk = *node_.persistence();
+  disk.mark_as_copy(true);
+  disk.give_up_id(found().heir);
 }
 
 // Nothing is stored, and the node keeps its id: the others may be about to move too.
@@ -262,8 +275,8 @@ bool Restart::is_left_out(Instant now) {
   if (stage_ == Stage::kAsking && now - heard_ >= node_.timeouts().no_quorum) {
     stage_ = Stage::kLeftOut;
     withheld_for_ = found().directory + " is a copy of " + node_.options().name +
-                    ", or has been moved: " + own_list_.cause() +
-                    ", although their cluster runs at " + own_list_.answered_at();
+                    ", or has been moved: " + own_list_.cause() + "; their cluster answers at " +
+                    own_list_.answered_at();
     node_.log().error(why_withheld().second);
   }
   return true;

@@ -61,10 +61,10 @@ class Restart {
   bool is_clone() const { return stage_ == Stage::kClone; }
   // It is withheld, and `ram recover` makes it a cluster of its own without a survey.
   bool may_recover_alone() const { return is_clone() || stage_ == Stage::kLeftOut; }
-  // It still wants to get into the cluster of its directory. Requires: !is_over().
-  bool asks_members() const {
-    return stage_ != Stage::kLoading && !is_withheld_copy() && !is_released_;
-  }
+  // It has no member id, and wants to join or to be recovered.
+  bool seeks_leader() const { return !is_starting() && !is_over() && !is_released_; }
+  // The members have refused this node as a clone.
+  void store_refusal();
   // Requires: is_withheld().
   std::pair<HealthCode, std::string> why_withheld() const;
   bool is_survivor() const { return stage_ == Stage::kSurviving; }
@@ -163,6 +163,7 @@ class Restart {
   std::string withheld_for_;                      // what is wrong
   OwnAddress own_address_ = OwnAddress::kPending;
   bool is_released_ = false;
+  bool is_refused_ = false;
   bool was_recovered_elsewhere_ = false;
   bool has_advised_ = false;
 };

@@ -23,6 +23,7 @@ struct Found {
   bool has_state = false;            // a replica can start from it
   Level level = kLevelStoredMin;     // the highest of that state and of its log
   consensus::Configuration members;  // the latest that is readable
+  std::string address;               // its own, in the latest that has it; empty: none has
   WallMs last_write{};
   std::optional<FoundingNote> bootstrap;  // the last step that was saved
   Former heir;                            // as passed to Persistence::give_up_id()

@@ -8,6 +8,7 @@
 #include "consensus/configuration_codec.h"
 #include "machine/record.h"
 #include "machine/state_items.h"
+#include "node/peer/member_description.h"
 #include "node/persistence/logged_users.h"
 #include "node/persistence/stored_values.h"
 #include "node/shards/copies.h"
@@ -268,14 +269,20 @@ void Replay::read_end(disk::Contents& contents) {
 void Replay::finish() {
   is_done_ = true;
   consensus::SavedState& raft = state_.raft;
-  found_.members = raft.token.configuration;
+  const auto take_members = [this](consensus::Configuration members) {
+    found_.members = std::move(members);
+    const consensus::Server* const stored = found_.members.find(found_.member);
+    const auto self = stored != nullptr ? decode_description(stored->description) : std::nullopt;
+    if (self) found_.address = self->address;
+  };
+  take_members(raft.token.configuration);
   if (!state_.machine) return;
   found_.has_state = true;
   found_.cluster = state_.machine->parameters().cluster;
   found_.ancestors = state_.machine->parameters().ancestors;
   for (LogIndex index = raft.token.index.next(); index <= raft.log.last(); ++index) {
     const consensus::LogEntry& entry = raft.log.at(index);
-    if (entry.kind == consensus::EntryKind::kChange) found_.members = members_in(entry);
+    if (entry.kind == consensus::EntryKind::kChange) take_members(members_in(entry));
   }
   note_logged_users(raft.log, *state_.machine, state_.store->logged_users());
   raft.advance_to(committed_);
