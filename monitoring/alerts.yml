@@ -162,8 +162,8 @@ groups:
         labels: {severity: critical}
         annotations:
           health_codes: wrong-cluster
-          summary: "{{ $labels.instance }} does not serve: its --join leads to another cluster"
-          description: "Correct --join, or empty the data directory of one side."
+          summary: "{{ $labels.instance }} does not serve: its --join leads to another cluster, or its leader lacks committed writes"
+          description: "Run ram status there. Correct --join, or choose the data to keep, and empty the data directories of the other side."
 
       - alert: RamShardUnserved
         expr: max by (job, shard) (ram_health_code{code="shard-unserved"}) == 1

@@ -28,8 +28,8 @@
 #include "sim/place.h"
 #include "sim/raise/raise_run.h"
 #include "sim/shards/shard_run.h"
-#include "sim/small/small_run.h"
 #include "sim/sim_transport.h"
+#include "sim/small/small_run.h"
 #include "sim/stage.h"
 #include "sim/swarm.h"
 #include "sim/workloads/calls.h"
@@ -375,7 +375,7 @@ class Run {
   std::vector<std::unique_ptr<Client>> clients_;
   Finale finale_;
   bool clients_stopped_ = false;
-  uint64_t guarded_[20] = {};
+  uint64_t guarded_[consensus::Counters::kNumbersEnd] = {};
 };
 
 }  // namespace

@@ -74,7 +74,7 @@ struct RunCounters {
   uint64_t paused_holders_on_one_kernel = 0, paused_holders_with_device = 0, paused_unguarded = 0;
   uint64_t fences_after_removal = 0;  // by an owner whose clock said that it held the lock
   uint64_t heal_ms = 0, quiet_ms = 0;
-  uint64_t guarded[20] = {};
+  uint64_t guarded[consensus::Counters::kNumbersEnd] = {};
 
   void add(const RunCounters& other);
 };

@@ -47,6 +47,7 @@ Script::Script(uint64_t seed, const Swarm& swarm)
       stage_(
           world_, swarm_,
           [this](Place& place) {
+            if (has_two_histories_) return;
             const std::string wrong = durability_.look(place);
             expect(wrong.empty(), wrong);
             if (!follow_recovery(place)) return;

@@ -69,6 +69,9 @@ class Script {
   // The play starts a clone of `place`, or rolls its disk back.
   void allow_copy_of(const Place& place) { claims_.allow_copy_of(place.member()); }
 
+  // The play rolls back a majority, so the checkers of one history no longer apply.
+  void allow_two_histories() { has_two_histories_ = true; }
+
   // ---- links ----
 
   SimNetwork& network() { return stage_.network(); }
@@ -135,6 +138,7 @@ class Script {
   std::map<NodeId, ClusterId> clusters_;  // of each incarnation; only a recovery changes it
   std::map<ClusterId, ClusterId> unsaved_recoveries_;  // the old cluster, by the new one
   bool recovery_asked_ = false;
+  bool has_two_histories_ = false;
   Claims claims_;
   Durability durability_{swarm_, stage_.places()};
   Lost lost_, wanted_;

@@ -255,6 +255,17 @@ EngineStep& Engine::receive(EngineTime now, NodeId from, const Message& message,
   return out;
 }
 
+EngineStep& Engine::receive_pre_vote(EngineTime now, NodeId from, RequestVoteResult grant,
+                                     uint64_t skipped) {
+  RAM_CHECK(pre_voting() && grant.pre_vote && grant.granted);
+  // A public field. A grant that does not win the pre-vote is only counted, and sends nothing.
+  raft_->current_term += skipped;
+  grant.term = grant.term + skipped;
+  EngineStep& out = receive(now, from, grant, /*as_voter=*/false);
+  if (pre_voting()) raft_->current_term -= skipped;
+  return out;
+}
+
 EngineStep& Engine::submit(EngineTime now, const LogEntry& entry) {
   RAM_CHECK(entry.term == term());
   handed_.clear();

@@ -101,6 +101,10 @@ class Engine {
   // Any message but an AppendEntries. Requires: what F15 checks. `as_voter`: judge a vote as if we
   // were a voter (F7).
   EngineStep& receive(EngineTime now, NodeId from, const Message& message, bool as_voter);
+  // Like receive(). If `grant` wins the pre-vote, the election skips `skipped` terms (F23).
+  // Requires: pre_voting(), and `grant` grants that pre-vote.
+  EngineStep& receive_pre_vote(EngineTime now, NodeId from, RequestVoteResult grant,
+                               uint64_t skipped);
   // Requires: of the current term; a kChange decodes and keeps the order of servers.
   EngineStep& submit(EngineTime now, const LogEntry& entry);
   // What is stored counts, up to `last`. Requires: stored() < last <= last(), not installing().

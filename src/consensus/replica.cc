@@ -26,6 +26,13 @@ EngineSettings settings_of(const ReplicaOptions& options) {
           .inflight_entries_max = static_cast<uint32_t>(options.inflight_entries_max)};
 }
 
+// The term that the sender of `message` leads; 0 if others than leaders send such messages.
+Term leader_term_of(const Message& message) {
+  if (const auto* append = std::get_if<AppendEntries>(&message)) return append->term;
+  const auto* install = std::get_if<InstallSnapshot>(&message);
+  return install != nullptr ? install->term : Term();
+}
+
 }  // namespace
 
 Replica::Replica(NodeId id, ReplicaOptions options, uint32_t seed, Transport& transport,
@@ -66,7 +73,7 @@ void Replica::resume(Instant now, const SnapshotToken& token) {
   finish();
 }
 
-void Replica::restart(Instant now, SavedState state, Storage* storage) {
+void Replica::restart(Instant now, SavedState state, Storage* storage, uint64_t random) {
   const LogIndex loaded = state.token.index;
   const LogIndex last = state.log.last();
   RAM_CHECK(is_valid(state.token));
@@ -95,7 +102,7 @@ void Replica::restart(Instant now, SavedState state, Storage* storage) {
     state.voted_for = NodeId();
   }
   if (safeguards_.wants_new_term(*newest, id_)) {
-    state.term = state.term.next();
+    state.term = state.term.next() + safeguards_.terms_to_skip(random);
     state.voted_for = id_;
   }
 
@@ -133,10 +140,24 @@ void Replica::synced(Instant now, Ticket ticket) {
 
 void Replica::receive(Instant now, NodeId from, Message message) {
   tick(now);
+  if (refused_.id && from == refused_.id && leader_term_of(message) == refused_.term) return;
   const Verdict verdict = safeguards_.inbound(situation(from), from, message);
-  if (verdict.passage == Verdict::Passage::kAnswer) outbox_.emplace_back(from, verdict.answer);
-  if (verdict.passage == Verdict::Passage::kPass) {
-    std::visit([&](auto& m) { pass(from, m, verdict); }, message);
+  switch (verdict.passage) {
+    case Verdict::Passage::kDrop:
+      break;
+    case Verdict::Passage::kAnswer:
+      outbox_.emplace_back(from, verdict.answer);
+      break;
+    case Verdict::Passage::kPass:
+      std::visit([&](auto& m) { pass(from, m, verdict); }, message);
+      break;
+    case Verdict::Passage::kRefuseLeader:
+      refused_ = {from, leader_term_of(message)};
+      if (leader_ == from) leader_ = NodeId();
+      break;
+    case Verdict::Passage::kBelowBase:
+      answer_below_base(from, std::get<AppendEntries>(message));
+      break;
   }
   finish();
 }
@@ -261,6 +282,7 @@ void Replica::installed(Instant now) {
   for (EngineStep::Outgoing& outgoing : step.messages) {
     if (auto* result = std::get_if<AppendEntriesResult>(&outgoing.message)) {
       result->features |= kFeatureInstalled;
+      if (term != term_) result->last = LogIndex();  // F22: this leader has not shown the token
     }
   }
   take(step, {});

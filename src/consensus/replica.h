@@ -71,8 +71,9 @@ class Replica {
   void resume(Instant now, const SnapshotToken& token);
   // A node that has loaded `state` from its disk. commit() is the token's index, and later entries
   // are reported by on_log_changed(). A sole voter commits them and leads at once. `storage`
-  // outlives the replica, and may be null only under a new id. Requires: a valid token.
-  void restart(Instant now, SavedState state, Storage* storage);
+  // outlives the replica, and may be null only under a new id. A sole voter skips terms as with
+  // skip_terms(`random`). Requires: a valid token.
+  void restart(Instant now, SavedState state, Storage* storage, uint64_t random = 0);
 
   // Queues the term, the vote and the entries from `from` on. Every later promise waits for its
   // sync; the earlier ones are safe once these are synced, with a snapshot that reaches `from` - 1.
@@ -99,6 +100,15 @@ class Replica {
   void on_entry_bytes(Instant now);
   // Starts a pre-vote now, or repeats it. It has no effect in a real election, or on a leader.
   void campaign(Instant now);
+  // This node, or a voter that grants its pre-vote, may have been rolled back, and have forgotten
+  // terms. If this node wins its current pre-vote, the election skips as many terms as `random`
+  // decides (F23). It has no effect outside a pre-vote.
+  void skip_terms(uint64_t random) {
+    if (engine_.pre_voting()) skipped_terms_ = safeguards_.terms_to_skip(random);
+  }
+  // The caller has applied `entry`, perhaps before commit() or the log has reached it. No leader
+  // may contradict it (F21).
+  void note_applied(EntryId entry) { applied_ = entry; }
   // Call it regularly. A candidate waits for slow disks only while connected voters can elect it.
   void review_election(FunctionRef<bool(NodeId)> is_connected) {
     if (is_in_election()) candidate_wait_.review(id_, latest_, is_connected);
@@ -139,7 +149,15 @@ class Replica {
   // Another process now speaks for `member`. If that was the leader, this one need not be.
   void forget_leader(NodeId member) {
     if (leader_ == member) leader_ = NodeId();
+    if (refused_.id == member) refused_ = {};
   }
+  // F21: a leader that has contradicted a committed entry. It is refused for the rest of its term,
+  // which this node need not have entered.
+  struct RefusedLeader {
+    NodeId id;  // none: no leader is refused
+    Term term;
+  };
+  const RefusedLeader& refused() const { return refused_; }
   // When a leader of the then current term was last heard (now, if we lead); the start if never. A
   // new term alone does not change it.
   Instant leader_heard() const { return is_leader() ? now_ : leader_heard_; }
@@ -197,8 +215,10 @@ class Replica {
   // Everything is as it will be, and messages may go.
   void finish();
 
+  LogIndex base() const { return installing_ ? installing_->token.index : commit_; }
   // What a safeguard needs to know to judge what `sender` sent.
   Situation situation(NodeId sender) const;
+  void answer_below_base(NodeId from, const AppendEntries& m);
   // Hands over what the safeguards let pass.
   void pass(NodeId from, AppendEntries& m, const Verdict& verdict);
   void pass(NodeId from, AppendEntriesResult& m, const Verdict& verdict);
@@ -260,8 +280,11 @@ class Replica {
   Term term_;  // the engine's, when last looked
   NodeId leader_;
   Instant leader_heard_;
+  RefusedLeader refused_;
+  uint64_t skipped_terms_ = 0;  // by the election that follows the current pre-vote
   LogIndex verified_;
   LogIndex commit_;
+  EntryId applied_;
   LogIndex barrier_;
   SnapshotToken own_token_;  // the newest state that we can name; index 0: none
   std::optional<Installing> installing_;

@@ -37,15 +37,17 @@ Term Replica::term_at(LogIndex index) const {
 // ---- messages in ----
 
 Situation Replica::situation(NodeId sender) const {
-  const LogIndex base = installing_ ? installing_->token.index : commit_;
+  const EntryId last_shared{base(), term_at(base())};
   return {.id = id_,
           .term = engine_.term(),
           .state = engine_.state(),
           .pre_voting = engine_.pre_voting(),
           .votes = engine_.is_voter(),
           .installing = installing_.has_value(),
-          .base = base,
-          .base_term = term_at(base),
+          .base = last_shared.index,
+          .base_term = last_shared.term,
+          .committed = applied_.index > last_shared.index ? applied_ : last_shared,
+          .verified = verified_,
           .leader = is_leader() ? id_ : leader_,
           .leader_silent = turn_.is_enabled() ? turn_.is_leader_silent(now_)
                                               : now_ - leader_heard_ >= options_.election_timeout,
@@ -56,7 +58,7 @@ Situation Replica::situation(NodeId sender) const {
 
 void Replica::pass(NodeId from, AppendEntries& m, const Verdict&) {
   if (disk_) disk_->trim_to_room(m, log_);
-  Safeguards::Cutter cutter(safeguards_, m, situation(from).base);
+  Safeguards::Cutter cutter(safeguards_, m, base());
   while (std::optional<AppendPiece> piece = cutter.next()) {
     const LogIndex pending = engine_.pending_change();
     // While a state is being installed the change is gone with the log, and the piece is ignored.
@@ -76,6 +78,21 @@ void Replica::pass(NodeId from, AppendEntries& m, const Verdict&) {
     if (over) return;
   }
   if (disk_ && !installing_ && engine_.stored() < verified_) answer_before_sync(from);
+}
+
+// F22. The engine may have forgotten the entries of `m`, so it gets a heartbeat from before the
+// first entry, which matches any log.
+void Replica::answer_below_base(NodeId from, const AppendEntries& m) {
+  EngineStep& step = engine_.append(
+      time_, from,
+      {.term = m.term, .previous = {}, .previous_term = {}, .commit = {}, .entries = {}});
+  for (EngineStep::Outgoing& outgoing : step.messages) {
+    if (auto* result = std::get_if<AppendEntriesResult>(&outgoing.message)) {
+      result->last = std::min(m.previous + m.entries.size(), engine_.stored());
+    }
+  }
+  hear_leader(from, m.term);
+  take(step, {});
 }
 
 // The engine is silent until the sync. But the leader must hear from its followers to stay the
@@ -141,6 +158,9 @@ void Replica::pass(NodeId from, RequestVote& m, const Verdict& verdict) {
 void Replica::pass(NodeId from, RequestVoteResult& m, const Verdict& verdict) {
   if (m.pre_vote && m.granted && turn_.has_yielded()) return;
   if (!m.pre_vote && !m.granted && m.term == term_) candidate_wait_.on_refusal(from);
+  if (m.pre_vote && m.granted) {
+    return take(engine_.receive_pre_vote(time_, from, m, skipped_terms_), {});
+  }
   take(engine_.receive(time_, from, m, verdict.as_voter), {});
 }
 
@@ -157,17 +177,17 @@ void Replica::hear_leader(NodeId from, Term of_term) {
   if (of_term != term_) return;
   leader_ = from;
   leader_heard_ = now_;
+  if (refused_.id == from) refused_ = {};
+  skipped_terms_ = 0;
   turn_.on_leader_heard(now_, from);
   candidate_wait_.on_leader();
 }
 
 // docs/internals/read-leases.md R2, for a message of `of_term` which said that entry `index` has
-// term `stated`.
+// term `stated`. An entry below the commit index says nothing about the later ones (F22).
 void Replica::verify(Term of_term, LogIndex index, Term stated) {
   if (of_term != term_ || installing_ || !index) return;
-  if (index <= own_token_.index || (log_.has(index) && log_.at(index).term == stated)) {
-    verified_ = std::max(verified_, index);
-  }
+  if (index >= commit_ && term_at(index) == stated) verified_ = std::max(verified_, index);
 }
 
 // ---- what a step asks for, in the order that the engine relies on ----
@@ -291,6 +311,8 @@ void Replica::note_term() {
     term_ = engine_.term();
     verified_ = LogIndex();
     leader_ = NodeId();
+    if (term_ > refused_.term) refused_ = {};
+    skipped_terms_ = 0;
     turn_.end();
     flows_.clear();
     if (is_in_election()) candidate_wait_.on_election(time_);

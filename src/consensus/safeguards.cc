@@ -19,6 +19,10 @@ constexpr uint16_t kFeatures = 1;
 
 constexpr uint64_t kEnd = uint64_t{1} << 63;  // of terms and indexes
 
+// Two histories then share a term about once in a million elections, and terms stay below 2^53,
+// which JSON and Prometheus represent exactly, for billions of restarts.
+constexpr uint64_t kSkippedTermsEnd = uint64_t{1} << 20;
+
 bool sane(Term term) {
   return term && term.value < kEnd;
 }
@@ -78,6 +82,36 @@ bool sane(const TimeoutNow& m) {
   return m.version == kCallVersion && sane(m.term) && sane(m.last, m.last_term, m.term);
 }
 
+// ---- F21: can the sender's log contain what is committed here? ----
+
+// Whether no log can have both entries. Terms never fall along a log.
+bool exclude_each_other(EntryId a, EntryId b) {
+  return (a.index <= b.index && a.term > b.term) || (a.index >= b.index && a.term < b.term);
+}
+
+bool contradicts(const Situation& here, EntryId shown) {
+  const EntryId& last = here.committed;
+  if (exclude_each_other(shown, last)) return true;
+  if (shown.index >= last.index) return false;
+  if (exclude_each_other(shown, {here.base, here.base_term})) return true;
+  // Between the base and a committed entry that has not arrived yet, our log may be wrong.
+  const bool is_own_committed =
+      shown.index <= here.base ||
+      (here.log.has(last.index) && here.log.at(last.index).term == last.term);
+  return is_own_committed && here.log.has(shown.index) &&
+         here.log.at(shown.index).term != shown.term;
+}
+
+bool contradicts(const Situation& here, const AppendEntries& m) {
+  if (contradicts(here, {m.previous, m.previous_term})) return true;
+  LogIndex index = m.previous;
+  for (const LogEntry& entry : m.entries) {
+    if (++index > here.committed.index) break;
+    if (contradicts(here, {index, entry.term})) return true;
+  }
+  return false;
+}
+
 bool differ_in_one_server(const Configuration& a, const Configuration& b) {
   const std::vector<Server>& x = a.servers;
   const std::vector<Server>& y = b.servers;
@@ -128,13 +162,14 @@ std::optional<Verdict> Safeguards::judge_leader(const Situation& here, Term term
 
 Verdict Safeguards::judge(const Situation& here, NodeId, AppendEntries& m) {
   if (std::optional<Verdict> verdict = judge_leader(here, m.term, m.previous)) return *verdict;
+  if (stands(21, contradicts(here, m))) return refuse_leader();
+  if (m.previous >= here.base) return {};
+  // The sender's log may part from ours between the end of this message and the base.
+  const bool has_shown_base = m.previous + m.entries.size() >= here.base ||
+                              (m.term == here.term && here.verified >= here.base);
+  if (stands(22, !has_shown_base)) return {.passage = Verdict::Passage::kBelowBase, .answer = {}};
   // Below the base nothing can differ, and the engine may have forgotten it.
-  if (stands(2, m.previous < here.base)) skip_committed(here, m);
-  // No leader contradicts what is committed. The engine would stop for good.
-  const bool contradicts =
-      m.previous == here.base && (m.previous_term != here.base_term ||
-                                  (!m.entries.empty() && m.entries.front().term < here.base_term));
-  if (stands(15, contradicts)) return drop();
+  if (stands(2, true)) skip_committed(here, m);
   return {};
 }
 
@@ -183,13 +218,9 @@ Verdict Safeguards::judge(const Situation& here, NodeId from, RequestVoteResult&
 
 Verdict Safeguards::judge(const Situation& here, NodeId, InstallSnapshot& m) {
   if (std::optional<Verdict> verdict = judge_leader(here, m.term, LogIndex())) return *verdict;
+  if (stands(21, contradicts(here, {m.token.index, m.token.term}))) return refuse_leader();
   // The engine passes over it, but not before it has lost hold of what it brings.
   if (stands(13, here.installing)) return drop();
-  const LogIndex at = m.token.index;
-  const bool contradicts =
-      (at == here.base && m.token.term != here.base_term) ||
-      (at < here.base && here.log.has(at) && m.token.term != here.log.at(at).term);
-  if (stands(15, contradicts)) return drop();
   return {};
 }
 
@@ -278,6 +309,11 @@ bool Safeguards::cuts_sync(LogIndex queued, LogIndex kept) {
 
 LogIndex Safeguards::compactable(LogIndex wanted, LogIndex synced) {
   return stands(18, wanted > synced) ? synced : wanted;
+}
+
+uint64_t Safeguards::terms_to_skip(uint64_t random) {
+  const uint64_t skipped = random % kSkippedTermsEnd;
+  return stands(23, skipped != 0) ? skipped : 0;
 }
 
 }  // namespace ram::consensus

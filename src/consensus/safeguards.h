@@ -1,6 +1,6 @@
-// The safeguards F1-F19 (docs/decisions/0001-engine.md): what stands between the wire and the
+// The safeguards F1-F23 (docs/internals/libraft.md): what stands between the wire and the
 // engine, because the engine, built for ordered streams and disks, goes wrong without. Each is in
-// one place (here, but for F14 and F19), has a number, and a count of how often it acted.
+// one place (here, but for F14, F19 and F20), has a number, and a count of how often it acted.
 //
 // The rules say what is to become of a message or a decision; they touch neither engine nor log.
 //
@@ -21,6 +21,11 @@ namespace ram::consensus {
 // An acknowledgement of the entries up to `last`, as the engine would make it.
 AppendEntriesResult acknowledgement(Term term, LogIndex last);
 
+struct EntryId {
+  LogIndex index;
+  Term term;
+};
+
 // What the rules look at.
 struct Situation {
   NodeId id;
@@ -32,6 +37,8 @@ struct Situation {
   // Every leader's log equals ours up to here: our commit index or, while installing, the token's.
   LogIndex base;
   Term base_term;
+  EntryId committed;           // the last entry that is known to be committed: the base, or later
+  LogIndex verified;           // our log equals that of this term's leader up to here
   NodeId leader;               // of this term; none if not known
   bool leader_silent = false;  // whoever it was, for an election timeout or longer
   LogIndex sender_match;       // leader: what the sender is known to have
@@ -40,7 +47,13 @@ struct Situation {
 };
 
 struct Verdict {
-  enum class Passage : uint8_t { kDrop, kAnswer, kPass };
+  enum class Passage : uint8_t {
+    kDrop,
+    kAnswer,
+    kPass,
+    kRefuseLeader,  // F21: the sender has another history
+    kBelowBase,     // F22: an AppendEntries that counts as contact, and says nothing about the base
+  };
   Passage passage = Passage::kPass;
   AppendEntriesResult answer;  // kAnswer: this instead of the engine's
   bool as_voter = false;       // kPass: a vote, judged as if we were a voter
@@ -48,8 +61,9 @@ struct Verdict {
 
 // For statistics and tests.
 struct Counters {
-  uint64_t steps = 0;         // of the engine
-  uint64_t guarded[20] = {};  // how often each safeguard acted, by number
+  static constexpr size_t kNumbersEnd = 24;
+  uint64_t steps = 0;                  // of the engine
+  uint64_t guarded[kNumbersEnd] = {};  // how often each safeguard acted, by number
 };
 
 class Safeguards {
@@ -57,7 +71,7 @@ class Safeguards {
   explicit Safeguards(Counters& counters) : counters_(counters) {}
 
   // What comes in from `from`, an authenticated member or former member of this cluster. May change
-  // the message. F1, F2, F4, F5, F6, F7, F8, F13, F15.
+  // the message. F1, F2, F4, F5, F6, F7, F8, F13, F15, F21, F22.
   Verdict inbound(const Situation& here, NodeId from, Message& message);
 
   // The next piece of `message` to hand over, `done` of its entries having been; nothing at the
@@ -95,6 +109,8 @@ class Safeguards {
   bool cuts_sync(LogIndex queued, LogIndex kept);
   // F18: how far the log may be compacted.
   LogIndex compactable(LogIndex wanted, LogIndex synced);
+  // F23: how many terms an election skips if a voter may have been rolled back.
+  uint64_t terms_to_skip(uint64_t random);
 
  private:
   Verdict judge(const Situation& here, NodeId from, AppendEntries& m);
@@ -108,6 +124,7 @@ class Safeguards {
   void skip_committed(const Situation& here, AppendEntries& m);
   bool stands(unsigned number, bool would_act);
   Verdict drop() { return {.passage = Verdict::Passage::kDrop, .answer = {}}; }
+  Verdict refuse_leader() { return {.passage = Verdict::Passage::kRefuseLeader, .answer = {}}; }
 
   Counters& counters_;
 };

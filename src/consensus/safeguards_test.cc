@@ -549,7 +549,6 @@ TEST(Safeguards, F15DropsNonsense) {
       append(t, last, Term(0), last),
       append(t, last, t + 1, last),
       append(t, last, t, far),
-      append(t, last, t.previous(), last),  // contradicts what is committed
       append(t, last, t, last, {record(Term(0), "x")}),
       append(t, last, t, last, {record(t + 1, "x")}),
       append(t + 1, last, t, last, {record(t + 1, "x"), record(t, "y")}),
@@ -567,7 +566,6 @@ TEST(Safeguards, F15DropsNonsense) {
       install([&](InstallSnapshot& m) { m.token.term = t + 1; }),
       install([&](InstallSnapshot& m) { m.token.configuration.servers.clear(); }),
       install([&](InstallSnapshot& m) { m.token.configuration_index = m.token.index + 1; }),
-      install([&](InstallSnapshot& m) { m.token.index = c[3]->commit(), m.token.term = Term(1); }),
       install([&](InstallSnapshot& m) { m.version = 3; }),
       TimeoutNow{.term = t + 1, .last = LogIndex(last), .last_term = t},
       TimeoutNow{.term = t, .last = LogIndex(last), .last_term = t, .version = 1},
@@ -611,6 +609,168 @@ TEST(Safeguards, F15DropsNonsense) {
           .term = t + 1, .last = LogIndex(last), .last_term = t, .pre_vote = true, .version = 2});
   EXPECT_TRUE(c.take<RequestVoteResult>(3, 77)->granted);
   EXPECT_TRUE(c[1]->is_leader());
+}
+
+// ---- F21 ----
+
+// 3 has committed 20 records in term 2, and has forgotten all but the last `trailing` entries.
+void commit_twenty(TestCluster& c, size_t trailing = 0) {
+  lead(c);
+  for (int i = 0; i < 20; ++i) c.submit(1, "d");
+  c.beat(1, {1, 2, 3}, 3);
+  ASSERT_EQ(c[3]->term(), Term(2));
+  ASSERT_EQ(c[3]->commit(), LogIndex(22));
+  c[3]->compact(c.now, c[3]->commit(), trailing);
+  c.drop();
+}
+
+InstallSnapshot snapshot_at(TestCluster& c, Term term, uint64_t index, Term of_entry) {
+  InstallSnapshot install{.term = term, .token = c.token(1)};
+  install.token.index = LogIndex(index);
+  install.token.term = of_entry;
+  return install;
+}
+
+TEST(Safeguards, F21RefusesALeaderThatContradictsACommittedEntry) {
+  const Term t(9);
+  TestCluster model;
+  commit_twenty(model);
+  const std::vector<Message> contradictions{
+      append(t, 10, t, 10),
+      append(t, 22, t, 22),
+      append(t, 22, Term(1), 22),
+      append(t, 30, Term(1), 22),
+      append(t, 10, Term(2), 10, {record(Term(2), "d"), record(t, "x")}),
+      append(t, 21, Term(2), 21, {record(t, "x"), record(t, "y")}),
+      append(t, 21, Term(1), 21, {record(Term(1), "x"), record(t, "y")}),
+      append(t, 20, Term(1), 20),  // only the entry itself shows that
+      snapshot_at(model, t, 10, t),
+      snapshot_at(model, t, 22, t),
+      snapshot_at(model, t, 30, Term(1)),
+  };
+  for (size_t i = 0; i < contradictions.size(); ++i) {
+    SCOPED_TRACE(i);
+    TestCluster c;
+    commit_twenty(c, /*trailing=*/4);
+    c.give(2, 3, contradictions[i]);
+    EXPECT_EQ(c[3]->refused().id, NodeId(2));
+    EXPECT_TRUE(c.net.empty());
+    EXPECT_EQ(c[3]->term(), Term(2));
+    EXPECT_EQ(c[3]->last(), LogIndex(22));
+  }
+}
+
+TEST(Safeguards, F21LastsForTheLeadersTermAndLetsTheNodeVote) {
+  const Term t(9);
+  TestCluster c;
+  commit_twenty(c);
+  c.give(1, 3, append(t, 30, t, 30));  // may be true
+  ASSERT_EQ(c[3]->leader(), NodeId(1));
+  c.drop();
+  c.give(1, 3, append(t, 22, t, 30));
+  EXPECT_EQ(c[3]->leader(), NodeId());
+  c.give(1, 3, snapshot_at(c, t, 30, t));
+  EXPECT_FALSE(c[3]->installing());
+  EXPECT_TRUE(c.net.empty());
+
+  c.wait(2s);
+  c.give(1, 3, RequestVote{.term = t + 1, .last = LogIndex(30), .last_term = t, .version = 2});
+  EXPECT_TRUE(c.take<RequestVoteResult>(3, 1)->granted);
+  EXPECT_EQ(c[3]->refused().id, NodeId());
+  c.give(1, 3, append(t + 1, 22, Term(2), 22));
+  EXPECT_EQ(c[3]->leader(), NodeId(1));
+}
+
+TEST(Safeguards, F21KeepsAnEntryThatWasAppliedBeforeItsCommitWasKnown) {
+  const Term t(9);
+  for (const bool is_applied : {false, true}) {
+    TestCluster c;
+    commit_twenty(c);
+    c.give(1, 3, append(Term(2), 22, Term(2), 22, {record(Term(2), "old")}));
+    if (is_applied) c[3]->note_applied({LogIndex(23), Term(2)});
+    c.give(2, 3, append(t, 22, Term(2), 22, {record(t, "new")}));
+    EXPECT_EQ(c[3].record(LogIndex(23)), is_applied ? "old" : "new");
+  }
+}
+
+TEST(Safeguards, F21TrustsNoOwnEntryBeforeASnapshotThatIsAheadOfTheLog) {
+  const Term t(9);
+  TestCluster c;
+  commit_twenty(c);
+  c.give(1, 3, append(Term(2), 22, Term(2), 22, {record(Term(2), "never committed")}));
+  c[3]->note_applied({LogIndex(25), Term(3)});
+  c.give(2, 3, append(t, 22, Term(2), 22, {record(Term(3), "committed")}));
+  EXPECT_EQ(c[3].record(LogIndex(23)), "committed");
+  c.give(2, 3, append(t, 23, Term(3), 22, {record(t, "x")}));
+  EXPECT_EQ(c[3]->refused().id, NodeId(2));
+}
+
+// ---- F22 ----
+
+TEST(Safeguards, F22AcknowledgesOnlyWhatANewLeaderHasShown) {
+  const Term t(9);
+  TestCluster c;
+  commit_twenty(c);
+  const auto acknowledged = [&](const Message& message) {
+    c.give(2, 3, message);
+    const auto answer = c.take<AppendEntriesResult>(3, 2);
+    return answer && !answer->rejected ? answer->last.value : 0;
+  };
+  const Message early = append(t, 10, Term(2), 22, {record(Term(2), "d")});
+  EXPECT_EQ(acknowledged(early), 11U);
+  EXPECT_EQ(c[3]->leader(), NodeId(2));
+  EXPECT_EQ(acknowledged(snapshot_at(c, t, 15, Term(2))), 15U);
+  EXPECT_EQ(c[3]->verified(), LogIndex());
+
+  EXPECT_EQ(acknowledged(append(t, 21, Term(2), 22, {record(Term(2), "d")})), 22U);
+  EXPECT_EQ(c[3]->verified(), LogIndex(22));
+  EXPECT_EQ(acknowledged(early), 22U);
+}
+
+TEST(Safeguards, F22AcknowledgesASnapshotOnlyToTheLeaderThatOfferedIt) {
+  const Term t(9);
+  TestCluster c;
+  leave_behind(c);
+  offer_token(c);
+  ASSERT_TRUE(c[3]->installing());
+  c.give(2, 3, append(t, 30, t, 30));
+  c.drop();
+  c[3]->installed(c.now);
+  EXPECT_EQ(c.take<AppendEntriesResult>(3, 2)->last, LogIndex());
+}
+
+// ---- F23 ----
+
+TEST(Safeguards, F23SkipsTermsOnlyOnceThePreVoteIsWon) {
+  TestCluster c;
+  c.found(5);
+  c.fire(1);
+  c.drop();
+  const RequestVoteResult grant{.term = Term(2), .granted = true, .pre_vote = true, .version = 2};
+  c[1]->skip_terms((uint64_t{7} << 20) + 1'000);
+  c.give(2, 1, grant);
+  EXPECT_EQ(c[1]->term(), Term(1));
+  c.give(3, 1, grant);
+  EXPECT_EQ(c[1]->term(), Term(1'002));
+  c.settle({1, 2, 3, 4, 5});
+  EXPECT_TRUE(c[1]->is_leader());
+
+  ASSERT_TRUE(c.elect(2, {1, 3}));
+  c.beat(2, {1, 2, 3, 4, 5}, 2);
+  ASSERT_TRUE(c.elect(1, {2, 3}));
+  EXPECT_LT(c[1]->term(), Term(1'010)) << "a later election skips again";
+}
+
+TEST(Safeguards, F23SkipsNothingAfterALeaderWasHeard) {
+  TestCluster c;
+  lead(c);
+  c.fire(3);
+  c[3]->skip_terms(1'000);
+  c.drop();
+  c.beat(1, {1, 2, 3});
+  c.kill(NodeId(1));
+  ASSERT_TRUE(c.elect(3, {2}));
+  EXPECT_EQ(c[3]->term(), Term(3));
 }
 
 }  // namespace safeguards_test

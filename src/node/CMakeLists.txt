@@ -31,7 +31,7 @@ ram_layer(NAME node
           reads/applied_waits.cc reads/fences.cc reads/leases.cc reads/read_gate.cc
           reads/pending_records.cc reads/round_trips.cc reads/touched_keys.cc reads/waiting_reads.cc
           reads/pending_range.cc reads/recent_keys.cc reads/round_voters.cc
-          report/lost_quorum.cc
+          report/lost_quorum.cc report/other_history.cc
           report/clock_report.cc report/cluster_view.cc report/event_watch.cc report/names.cc
           report/findings.cc report/reporter.cc report/server_notes.cc report/text.cc
           report/flush_log.cc report/rejections.cc report/verdict.cc

@@ -160,6 +160,7 @@ void NodeCore::apply_up_to(LogIndex visible) {
     }
     node_.slot().current().logged_users().on_applied(index, entry.term, node_.machine().revision());
     node_.set_applied(index, entry.term);
+    node_.replica().note_applied({index, entry.term});
     gate_.publish_applied(index);
     listeners_.tell();
     for (const auto& [sequence, reply] : held_replies_) complete_write(sequence, reply);

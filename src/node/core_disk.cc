@@ -29,7 +29,8 @@ void NodeCore::start_from_disk(Instant now) {
   forget_above(node_.applied());  // left by an earlier incarnation in this process
   node_.leader_watch().restart(now);
   node_.replica().restart(now, std::move(loaded.raft),
-                          persistence_->is_logging() ? persistence_.get() : nullptr);
+                          persistence_->is_logging() ? persistence_.get() : nullptr,
+                          node_.draw_random());
   listeners_.set_replaying(true);
   is_replaying_ = true;
   apply_up_to(node_.stable());

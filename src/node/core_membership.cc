@@ -114,6 +114,7 @@ void NodeCore::install_snapshot(Instant now) {
   gate_.publish_applied(node_.applied());
   reads_.on_applied(node_.applied());
   if (node_.has_replica()) {
+    node_.replica().note_applied({token.index, token.term});
     snapshots_.finish_install(now);
     node_.leader_watch().on_snapshot(now);
     node_.leases().follow(now, node_.replica());

@@ -10,6 +10,7 @@
 #include "machine/record.h"
 #include "node/node_core.h"
 #include "node/peer/member_description.h"
+#include "node/report/other_history.h"
 
 namespace ram::node {
 namespace {
@@ -30,12 +31,18 @@ bool may_submit(std::string_view record, NodeId origin) {
          machine::check_record(record).ok();
 }
 
+// The sender has resumed, and no committed configuration here names its incarnation yet.
+bool is_undescribed(const LocalNode& node, const Heading& heading) {
+  const consensus::Server* const server = node.replica().committed().find(heading.source);
+  return heading.source_starts != 0 &&
+         (server == nullptr || incarnation_of(*server) != heading.sender());
+}
+
 // A resumed node may run on another machine than the lease holders assume, until its description
 // is stable. Its clock then says nothing about theirs (R12.5).
 bool may_have_moved(const LocalNode& node, const Heading& heading) {
   if (heading.source_starts == 0) return false;
-  const consensus::Server* const server = node.replica().committed().find(heading.source);
-  return server == nullptr || incarnation_of(*server) != heading.sender() ||
+  return is_undescribed(node, heading) ||
          node.applied() < node.replica().committed_configuration_index();
 }
 
@@ -143,6 +150,14 @@ void NodeCore::take(Instant now, const Peer& from, Frame&& frame) {
   }
   if (node_.has_replica() && frame.heading.cluster == node_.cluster()) {
     reporter_.on_contact(now, from.id, frame.message);
+    if (from.id == node_.replica().refused().id) [[unlikely]] {
+      node_.leader_watch().on_refused_leader(now);
+      // The replica judges its own messages. The questions of discovery concern no history.
+      if (!std::holds_alternative<RaftMessage>(frame.message) &&
+          !std::holds_alternative<node::Standing>(frame.message)) {
+        return;
+      }
+    }
   }
   if (!node_.has_replica()) membership_.look_for_cluster(from, frame);
   std::visit(
@@ -269,12 +284,25 @@ void NodeCore::on_message(Instant now, const Peer& from, const Heading& heading,
       node_.leases().on_vote(now, from.id, *vote, counts_quiet ? news->quiet : Duration(),
                              incarnation_of(*voter) == heading.sender());
     }
+    // A directory that was rolled back looks like any other that has just been loaded.
+    if (vote->pre_vote && vote->granted &&
+        (!node_.is_described() || is_undescribed(node_, heading))) {
+      node_.replica().skip_terms(node_.draw_random());
+    }
   }
   if (std::holds_alternative<consensus::TimeoutNow>(message.message)) {
     membership_.succession().on_asked_to_lead(now, from.id);
   }
+  const Term refused_before = node_.replica().refused().term;
   node_.replica().receive(now, from.id, std::move(message.message));
   node_.leases().follow(now, node_.replica());
+  if (from.id == node_.replica().refused().id) [[unlikely]] {
+    if (node_.replica().refused().term == refused_before) return;
+    // The stable index may have come from that leader, before its log was compared.
+    node_.set_stable(node_.applied());
+    node_.leader_watch().on_refused_leader(now);
+    return node_.log().error(other_history_reason(node_, now));
+  }
   // Who has all of it in its log is as good as current.
   if (long_silent && term == node_.replica().term() &&
       std::max({node_.applied(), node_.replica().commit(), node_.replica().verified()}) < commit) {

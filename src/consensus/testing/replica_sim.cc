@@ -95,7 +95,7 @@ ReplicaSim::Report& ReplicaSim::Report::operator+=(const Report& other) {
   transfers += other.transfers;
   changes += other.changes;
   messages += other.messages;
-  for (size_t i = 0; i < 20; ++i) guarded[i] += other.guarded[i];
+  for (size_t i = 0; i < Counters::kNumbersEnd; ++i) guarded[i] += other.guarded[i];
   return *this;
 }
 
@@ -104,7 +104,7 @@ std::ostream& operator<<(std::ostream& out, const ReplicaSim::Report& report) {
       << " crashes, " << report.restarts << " restarts, " << report.installs << " installs, "
       << report.compactions << " compactions, " << report.transfers << " transfers, "
       << report.changes << " changes, " << report.messages << " messages; safeguards acted:";
-  for (size_t i = 1; i < 20; ++i) out << " F" << i << ' ' << report.guarded[i];
+  for (size_t i = 1; i < Counters::kNumbersEnd; ++i) out << " F" << i << ' ' << report.guarded[i];
   return out;
 }
 
@@ -177,7 +177,9 @@ ReplicaSim::Report ReplicaSim::run(Duration busy) {
   }
   if (report_.violation.empty() && !healed) report_.violation = "not whole 60 s after healing";
   for (auto& [id, node] : nodes_) {
-    for (size_t i = 0; i < 20; ++i) report_.guarded[i] += node->replica.counters().guarded[i];
+    for (size_t i = 0; i < Counters::kNumbersEnd; ++i) {
+      report_.guarded[i] += node->replica.counters().guarded[i];
+    }
   }
   report_.committed = committed_.size() - 1;
   return report_;

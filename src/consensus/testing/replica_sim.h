@@ -37,7 +37,7 @@ class ReplicaSim {
     std::string violation;  // empty: none
     uint64_t committed = 0, elections = 0, crashes = 0, installs = 0, compactions = 0,
              transfers = 0, changes = 0, messages = 0, restarts = 0;
-    uint64_t guarded[20] = {};
+    uint64_t guarded[Counters::kNumbersEnd] = {};
     uint64_t digest = 0;  // of everything that happened
 
     Report& operator+=(const Report& other);

@@ -50,6 +50,9 @@ class LeaderWatch {
   bool is_heard_since_snapshot(const consensus::Replica& replica) const {
     return replica.leader_heard() > installed_;
   }
+  // A message has arrived from the leader that Replica::refused() names.
+  void on_refused_leader(Instant now) { refused_leader_heard_ = now; }
+  Instant refused_leader_heard() const { return refused_leader_heard_; }
   // Records whether the quorum is lost. Returns true if that has changed.
   bool on_quorum(bool lost) { return std::exchange(lost_, lost) != lost; }
 
@@ -90,6 +93,7 @@ class LeaderWatch {
   Instant listened_{};
   Duration observed_silence_{};  // as of listened_
   Instant installed_ = Instant::min();
+  Instant refused_leader_heard_ = Instant::min();
   bool lost_ = false;
   Term term_;
   NodeId leader_;

@@ -11,6 +11,7 @@
 #include "node/peer/member_description.h"
 #include "node/persistence/disk_reports.h"
 #include "node/persistence/persistence.h"
+#include "node/report/other_history.h"
 #include "node/report/reporter.h"
 
 namespace ram::node {
@@ -110,6 +111,7 @@ std::vector<Finding> Reporter::findings(Instant now, const NodeStatus& status,
     find_own_disk_trouble(node_, now, status.state == NodeState::kJoining, found);
   }
   if (!node_.has_replica()) return found;
+  add_finding(found, HealthCode::kWrongCluster, other_history_reason(node_, now));
   find_disk_trouble(node_, now, status.durable, found);
   find_few_voters(node_, membership_.join_list().entries(), found);
   add_finding(found, HealthCode::kOptionsIgnored, ignored_options_note(node_));

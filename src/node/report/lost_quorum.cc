@@ -8,6 +8,7 @@
 
 #include "node/peer/member_description.h"
 #include "node/peer/standby_rotation.h"
+#include "node/report/other_history.h"
 #include "node/report/reporter.h"
 #include "node/report/text.h"
 
@@ -113,6 +114,9 @@ std::string Reporter::why_no_quorum(Instant now) const {
   const auto installs = [&](const consensus::Server& server) {
     return obstacle_of(now, server) == Obstacle::kSnapshot;
   };
+  if (hears_other_history(node_, now)) {
+    return "the cluster's leader has another history than this node (docs/operating/recover.md)";
+  }
   if (membership_.pair().may_heal()) {
     return "the other voter has restarted empty; this node has every acknowledged write, and is "
            "about to continue by itself";

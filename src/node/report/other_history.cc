@@ -1,0 +1,27 @@
+#include "node/report/other_history.h"
+
+#include <optional>
+
+#include "node/peer/member_description.h"
+
+namespace ram::node {
+
+bool hears_other_history(const LocalNode& node, Instant now) {
+  return node.replica().refused().id &&
+         node.leader_watch().refused_leader_heard() > now - node.timeouts().no_quorum;
+}
+
+std::string other_history_reason(const LocalNode& node, Instant now) {
+  if (!hears_other_history(node, now)) return "";
+  const consensus::Server* const server = node.replica().latest().find(node.replica().refused().id);
+  const std::optional<MemberDescription> leader =
+      server != nullptr ? decode_description(server->description) : std::nullopt;
+  return "the leader " + (leader ? leader->name + " " : "") +
+         "lacks writes that this node has committed, probably because data directories were rolled "
+         "back or restored; to keep the leader's data, save this node's with `ram dump --stale`, "
+         "and restart this node with an empty data directory; to keep this node's data, stop the "
+         "other nodes, run `ram recover --others-are-dead` here, and start them with empty data "
+         "directories (docs/operating/recover.md)";
+}
+
+}  // namespace ram::node
