@@ -243,10 +243,14 @@ void Finale::end_calls() {
     return place->lives() && place->clock().now() < place->core().writes_wait_until();
   };
   WorldTime since = world_.now();
+  // Each call has its own time, because a scan goes on with further calls. All must end too.
+  const WorldTime give_up = world_.now() + 2 * kHealMax;
   while (calls_.open() > 0 && !world_.failed()) {
     advance(milliseconds(50));
     if (std::ranges::any_of(places_, holds_writes)) since = std::min(world_.now(), held_at_most);
-    if (world_.now() > since + 2 * swarm_.request_timeout + seconds(2)) {
+    const WorldTime due =
+        std::max(since, calls_.open_since()) + 2 * swarm_.request_timeout + seconds(2);
+    if (world_.now() > std::min(due, give_up)) {
       world_.fail("calls never ended:" + calls_.describe_open());
     }
   }
@@ -507,9 +511,27 @@ void Finale::last_owner() {
   }
 }
 
+// A leader removes a limited number of keys and fields in each round trip, so a backlog takes time.
+// This waits only for those that are due already, and only while their number falls.
+void Finale::wait_for_expiry_backlog() {
+  for (const auto& place : places_) {
+    const auto removed = [&place] {
+      const machine::Machine& machine = place->core().node().machine();
+      return machine.expired_keys() + machine.expired_fields();
+    };
+    const ElapsedMs due = place->slot().time();
+    while (!world_.failed() && place->slot().current().next_deadline() <= due) {
+      const uint64_t before = removed();
+      advance(seconds(1));
+      if (removed() == before) return;
+    }
+  }
+}
+
 // What has ended is gone everywhere, though nobody does anything.
 void Finale::last_ends() {
   advance(milliseconds(kEndsAfterMaxMs) + seconds(1));
+  wait_for_expiry_backlog();
   for (const auto& place : places_) {
     if (world_.failed()) return;
     if (const size_t left = place->slot().current().ending(); left != 0) {

@@ -71,6 +71,7 @@ class Finale {
   bool has_enough_voters(const consensus::Configuration& members, size_t wanted) const;
   void get_well();
   void wait_for_calls();
+  void wait_for_expiry_backlog();
   void come_to_rest();
   void submit_and_wait(Place& place, const std::string& transaction);
 

@@ -80,6 +80,7 @@ void Calls::open_call(uint64_t number, Place& place, StoreOperation operation, D
   call.place = &place;
   call.operation = std::move(operation);
   call.done = std::move(done);
+  call.opened = world_.now();
   call.deadline = kNever;
 }
 
@@ -450,6 +451,12 @@ void Calls::end_all_at(Place& place) {
     calls_.at(number).reading.reset();
     end(number, Ending::kUnknown);
   }
+}
+
+WorldTime Calls::open_since() const {
+  WorldTime since = world_.now();
+  for (const auto& [number, call] : calls_) since = std::min(since, call.opened);
+  return since;
 }
 
 std::string Calls::describe_open() const {

@@ -57,6 +57,8 @@ class Calls {
   // The process at `place` is about to go.
   void end_all_at(Place& place);
   size_t open() const { return calls_.size(); }
+  // When the oldest open call began; now if there is none.
+  WorldTime open_since() const;
   std::string describe_open() const;
 
   // A value that is written once.
@@ -72,6 +74,7 @@ class Calls {
     Place* place;
     StoreOperation operation;
     Done done;
+    WorldTime opened;
     Instant deadline;  // on the clock of the place
     std::optional<node::LocalRead> local;
     size_t touched = 0;  // keys whose pending entries local knows of
