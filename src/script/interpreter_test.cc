@@ -70,7 +70,7 @@ TEST_F(Interpreting, WhatAScriptDoesToKeysAndArgumentsIsGoneForTheNext) {
 
 TEST_F(Interpreting, CommandsAreCalled) {
   EXPECT_EQ(run("return redis.call('set', 'k', 3.14, 10)"), "+OK");
-  EXPECT_EQ(host_.calls.back(), (std::vector<std::string>{"set", "k", "3.1400000000000001", "10"}));
+  EXPECT_EQ(host_.calls.back(), (std::vector<std::string>{"set", "k", "3.14", "10"}));
   host_.answer = [](Words) { return "*4\r\n$1\r\na\r\n:7\r\n$-1\r\n*-1\r\n"; };
   EXPECT_EQ(run("local r = redis.call('x') return {r[1], r[2], tostring(r[3]), tostring(r[4])}"),
             "*4 $1 a :7 $5 false $5 false");

@@ -14,6 +14,7 @@
 #include "script/libraries.h"
 #include "script/library.h"
 #include "script/lua_hooks.h"
+#include "script/number_argument.h"
 #include "script/program.h"
 #include "script/replies.h"
 
@@ -39,7 +40,7 @@ int fail(lua_State* lua, std::string_view line) {
     if (type == LUA_TNUMBER) {
       // Lua's own way to write numbers loses some of their digits.
       char text[kNumberTextBytes];
-      lua_pushlstring(lua, text, write_number(lua_tonumber(lua, i), 17, text));
+      lua_pushlstring(lua, text, write_number_argument(lua_tonumber(lua, i), text));
       lua_replace(lua, i);
     } else if (type != LUA_TSTRING) {
       push_error(lua, "ERR Lua redis lib command arguments must be strings or integers");

@@ -67,6 +67,7 @@ ram_resp_test(generated_newer FILE generated LABELS more ENVIRONMENT RAM_SEEDS=2
 ram_resp_test(redis_cluster_failover FILE redis_cluster CASES LeaderFaults LABELS more)
 ram_resp_test(shard_features CASES Split Memory LABELS more)
 ram_resp_test(differential_newer FILE differential CASES Redis8 Valkey9 LABELS more)
+ram_resp_test(script_numbers LABELS more)
 ram_resp_test(field_expiry FILE field_ttls CASES Expiry)
 ram_resp_test(field_ttls CASES Alone Redis8 Valkey9 LABELS more)
 foreach(part IN ITEMS access clients import ioredis listeners migration round_trip sentinel sets

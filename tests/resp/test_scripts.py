@@ -48,7 +48,7 @@ SAME = (
     "return redis.call('pubsub', 'channels')", "return redis.call('info', 'cluster')",
     "return redis.call('command', 'getkeys', 'get', 'a')", "return redis.call('role')",
     "redis.call('incr', 'once') redis.call('info') return redis.call('get', 'once')",
-    "return redis.call('echo', 0.1)", "return redis.call('select', 1)",
+    "return redis.call('echo', 0.5)", "return redis.call('select', 1)",
     "redis.call('select', 1) redis.call('set', 'there', 1) return redis.call('dbsize')",
     "return redis.call('exists', 'there')", "return #redis.call('time')",
     "return redis.sha1hex('a')", "return tostring(redis.call('keys', 'nothing*')[1])",

@@ -213,6 +213,9 @@ Differences from Redis:
 - A script may call every command that lacks the flag `noscript`. `RAM.CAS` and `RAM.OWN` have that
   flag, because their reply is a revision that is known only after the commit. `INFO` and `PUBSUB`
   do not see the script's own writes.
+- `redis.call` passes a number as Valkey 9 and Redis 8 do: a whole one up to 2^62 as an integer, and
+  any other with the fewest digits that are exact, so `0.1` stays `0.1`. For a few numbers with 16
+  or 17 digits, those servers choose other digits for the same value.
 - Settings of `cjson`, such as `cjson.encode_sparse_array`, last until the script ends.
 
 All of this also applies to [functions](../../programming/transactions.md#functions).
