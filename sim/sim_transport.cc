@@ -263,6 +263,18 @@ std::optional<uint64_t> SimNetwork::bytes_received(size_t place, NodeId source, 
   return bytes;
 }
 
+// As PeerLinks::has_log_backlog().
+bool SimNetwork::has_log_backlog(size_t from, const std::string& address) {
+  constexpr uint64_t kBytesWithoutBacklog = 4 << 10;
+  const std::optional<size_t> to = route(from, address);
+  if (!to || hides_backlogs_) return false;
+  const Pair& between = pair(from, *to);
+  const Stream& stream = between.streams[kLogLane];
+  if (stream.down || stream.busy_until <= world_.now()) return false;
+  const auto left_ms = static_cast<uint64_t>((stream.busy_until - world_.now()) / milliseconds(1));
+  return left_ms * between.bytes_per_ms > kBytesWithoutBacklog;
+}
+
 Duration SimNetwork::delay(size_t from, size_t to, size_t bytes) {
   Duration delay = random_duration(random_, weather_.delay_min, weather_.delay_max);
   if (weather_.late > 0 && random_.chance(weather_.late)) {
@@ -340,7 +352,8 @@ void SimNetwork::send_ordered(size_t from, size_t to, size_t lane, NodeId source
   if (!stream.used) {
     stream.used = true;
     world_.at(stream.last_arrival, [=, this] {
-      if (pair(from, to).streams[lane].epoch == epoch) link_up_(from, addresses_[to]);
+      if (pair(from, to).streams[lane].epoch == epoch)
+        link_up_(from, addresses_[to], static_cast<Lane>(lane));
     });
   }
   world_.at(stream.last_arrival, [=, this] {
@@ -373,7 +386,7 @@ void SimNetwork::dial_later(size_t from, size_t to, size_t lane) {
     stream.down = false;
     stream.used = true;
     world_.line("link ", from, " -> ", to, " lane ", lane, " is up again (", epoch, ")");
-    link_up_(from, addresses_[to]);
+    link_up_(from, addresses_[to], static_cast<Lane>(lane));
   });
 }
 

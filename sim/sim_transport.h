@@ -56,7 +56,7 @@ class SimNetwork {
  public:
   using Deliver =
       std::function<void(size_t place, const node::Peer& from, const SharedBytes& frame)>;
-  using LinkUp = std::function<void(size_t place, const std::string& address)>;
+  using LinkUp = std::function<void(size_t place, const std::string& address, Lane lane)>;
   using Lives = std::function<bool(size_t place)>;
 
   SimNetwork(World& world, bool ordered, std::vector<std::string> addresses, Deliver deliver,
@@ -100,6 +100,9 @@ class SimNetwork {
   void set_distance(size_t from, size_t to, Duration delay) { pair(from, to).distance = delay; }
   // See node::Network.
   std::optional<uint64_t> bytes_received(size_t place, NodeId source, Lane lane) const;
+  bool has_log_backlog(size_t from, const std::string& address);
+  // As if a proxy took each frame at once: no sender sees a backlog.
+  void hide_backlogs() { hides_backlogs_ = true; }
   void mend(size_t from, size_t to);
   void mend_all();
   bool is_cut(size_t from, size_t to) const { return pairs_[from * places_ + to].cut; }
@@ -206,6 +209,7 @@ class SimNetwork {
   const Lives lives_;
   Tap tap_;
   Observer observer_;
+  bool hides_backlogs_ = false;
   bool refuses_ = false;
   bool hides_own_addresses_ = false;
   std::set<size_t> wrong_secrets_;  // these places all have the same wrong one
@@ -251,6 +255,9 @@ class SimTransport final : public node::Network {
   void forget(const std::string&) override {}
   std::optional<uint64_t> bytes_received(NodeId source, Lane lane) const override {
     return network_.bytes_received(place_, source, lane);
+  }
+  bool has_log_backlog(const std::string& address) override {
+    return network_.has_log_backlog(place_, address);
   }
 
  private:

@@ -20,7 +20,7 @@ class Hosts {
               arrived.push_back({place, std::string(frame.view())});
               on_own_link.push_back(from.on_own_link);
             },
-            [this](size_t place, const std::string& address) {
+            [this](size_t place, const std::string& address, Lane) {
               ups.push_back({place, address});
             },
             [](size_t) { return true; }) {}

@@ -53,9 +53,10 @@ Stage::Stage(World& world, const Swarm& swarm, const Place::Listener& turned,
               core.receive(now, from, frame);
             });
           },
-          [this](size_t place, const std::string& address) {
-            places_[place]->deliver(
-                [address](node::NodeCore& core, Instant now) { core.link_up(now, address); });
+          [this](size_t place, const std::string& address, Lane lane) {
+            places_[place]->deliver([address, lane](node::NodeCore& core, Instant now) {
+              core.link_up(now, address, lane);
+            });
           },
           [this](size_t place) { return places_[place]->lives(); }) {
   network_.set_refuses(swarm.refuses_connections);

@@ -216,6 +216,104 @@ TEST(HalfAlive, AnEntryThatKeepsArrivingPreventsElectionsAndRenewsNoLease) {
   }
 }
 
+// One write over links of 125 kB/s, which is far below what the timeouts assume.
+class SlowTransfer {
+ public:
+  static constexpr uint64_t kBytesPerMs = 125;
+
+  SlowTransfer(Cluster& cluster, Place& sender, size_t bytes)
+      : cluster_(cluster), sender_(sender), bytes_(bytes), began_(cluster.now()) {
+    for (const Place* to : cluster.but(sender)) {
+      cluster.network().limit(sender.number(), to->number(), kBytesPerMs);
+    }
+    cluster.network().set_observer([this](const SharedBytes& frame) {
+      if (frame.size() >= bytes_) ++copies_;
+    });
+    cluster.write(sender, "large", std::string(bytes, 'x'));
+    cluster.pass(5ms);
+  }
+  ~SlowTransfer() { cluster_.network().set_observer(nullptr); }
+
+  // `copies`: one for each link that the value must cross.
+  void expect_one_pause(size_t copies) {
+    cluster_.time_of_write(sender_);
+    EXPECT_LT((cluster_.now() - began_) / 1ms, bytes_ / kBytesPerMs + 300);
+    cluster_.pass(1s);
+    EXPECT_EQ(copies_, copies) << "the value was repeated";
+  }
+
+ private:
+  Cluster& cluster_;
+  Place& sender_;
+  const size_t bytes_;
+  const WorldTime began_;
+  size_t copies_ = 0;
+};
+
+TEST(SlowLinks, AnEntryOfAnySizeCrossesOnce) {
+  for (const size_t bytes : {20'000U, 60'000U, 200'000U, 1'000'000U}) {
+    SCOPED_TRACE(bytes);
+    Cluster cluster;
+    SlowTransfer(cluster, cluster.leader(), bytes).expect_one_pause(2);
+  }
+}
+
+TEST(SlowLinks, AnEntryCrossesAProxyOnce) {
+  Cluster cluster;
+  cluster.network().hide_backlogs();
+  SlowTransfer(cluster, cluster.leader(), 500'000).expect_one_pause(2);
+}
+
+TEST(SlowLinks, AFollowersWriteCrossesOnce) {
+  Cluster cluster;
+  SlowTransfer(cluster, cluster.follower(), 500'000).expect_one_pause(3);
+}
+
+TEST(SlowLinks, ANewControlLinkRepeatsNothing) {
+  for (const bool is_from_leader : {true, false}) {
+    Cluster cluster;
+    Place& sender = is_from_leader ? cluster.leader() : cluster.follower();
+    SlowTransfer transfer(cluster, sender, 500'000);
+    cluster.pass(1s);
+    for (const Place* to : cluster.but(sender)) {
+      sender.deliver([to](node::NodeCore& core, Instant now) {
+        core.link_up(now, to->address(), Lane::kControl);
+      });
+    }
+    transfer.expect_one_pause(is_from_leader ? 2 : 3);
+  }
+}
+
+TEST(SlowLinks, ALeaderThatWasSilentSendsOnlyWhatItWithheld) {
+  Cluster cluster;
+  Place& leader = cluster.leader();
+  SlowTransfer transfer(cluster, leader, 500'000);
+  cluster.pass(1s);
+  cluster.lose([&](size_t, size_t, const node::Frame& frame) {
+    return std::holds_alternative<node::ProgressAnswer>(frame.message);
+  });
+  cluster.pass(350ms);
+  const auto withheld = cluster.write(leader, "small", "v");
+  cluster.pass(10ms);
+  cluster.lose(nullptr);
+  transfer.expect_one_pause(2);
+  EXPECT_TRUE(withheld->has_value() && (*withheld)->ok());
+}
+
+TEST(SlowLinks, AnEntryThatTheReceiverDropsIsSentAgain) {
+  Cluster cluster;
+  Place& leader = cluster.leader();
+  for (const Place* to : cluster.but(leader)) {
+    cluster.network().limit(leader.number(), to->number(), SlowTransfer::kBytesPerMs);
+  }
+  Place& follower = cluster.follower();
+  cluster.keep([&](size_t, size_t to, const node::Frame& frame) {
+    return to == follower.number() && node::lane_of(frame.message) == Lane::kLog;
+  });
+  EXPECT_TRUE(cluster.written(leader, "large", std::string(200'000, 'x')));
+  EXPECT_TRUE(cluster.pass_until([&] { return Script::value(follower, "large").has_value(); }, 3s));
+}
+
 TEST(HalfAlive, OtherMessagesOnTheLogLanePreventNoElection) {
   Cluster cluster;
   Place& leader = cluster.leader();

@@ -22,7 +22,7 @@ size_t cost(const EntryLog& log, LogIndex index) {
 }  // namespace
 
 void Flow::want(Instant now, const EntryLog& log, const FlowLimits& limits, LogIndex previous,
-                size_t count, LogIndex match) {
+                size_t count, LogIndex match, InTransit is_in_transit) {
   acknowledge(now, log, match);
   const bool skipped = previous > sent_ && !log.has(sent_.next());  // forgotten meanwhile
   const bool elsewhere =
@@ -44,7 +44,9 @@ void Flow::want(Instant now, const EntryLog& log, const FlowLimits& limits, LogI
   }
   // The engine has fallen back behind what was sent.
   const bool again = count > 0 && previous < sent_;
-  const bool lost = (again && !heavy()) ||
+  const bool is_moving = (again || now - moved_ >= limits.patience / 2) && is_in_transit();
+  if (is_moving) moved_ = now;
+  const bool lost = (again && !heavy() && !is_moving) ||
                     now - moved_ >= limits.patience + carried_in(limits.receivers * awaited_);
   if (lost) rewind(now);
   asked_again_ = asked_again_ || (again && !lost);
@@ -74,6 +76,12 @@ void Flow::acknowledge(Instant now, const EntryLog& log, LogIndex match) {
 void Flow::lose(Instant now) {
   if (sent_ > base_) slow_start_bytes_ = kSlowStartBytes;
   rewind(now);
+}
+
+void Flow::lose_after(Instant now, const EntryLog& log, LogIndex kept) {
+  if (kept <= base_) return lose(now);
+  sent_ = std::min(sent_, kept);
+  recount(log);
 }
 
 void Flow::rewind(Instant now) {
@@ -116,8 +124,8 @@ bool Flow::complete(const EntryLog& log) const {
   return base_ >= log.offset() && (sent_ == wanted_ || log.has(sent_.next()));
 }
 
-bool Flow::outruns(const EntryLog& log, LogIndex previous) const {
-  return heavy() && previous > base_ && previous <= wanted_ && complete(log);
+bool Flow::outruns(const EntryLog& log, LogIndex previous, InTransit is_in_transit) const {
+  return previous > base_ && previous <= wanted_ && complete(log) && (heavy() || is_in_transit());
 }
 
 bool Flow::heavy() const {

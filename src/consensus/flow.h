@@ -8,6 +8,9 @@
 // they are answered however long the entries take. (A refusal of entries is believed: something
 // before them is missing there.)
 //
+// A link can be slower still. So no entry is repeated while the transport says that it is in
+// transit, however few bytes it has, and its timeout starts only when that ends.
+//
 // At first and after a loss the window is small, and grows by what the member acknowledges, as in
 // TCP's slow start. One restart is reported as a loss up to three times, and the member drops what
 // arrives while it loads its directory. Each whole window would take seconds on a slow link.
@@ -22,6 +25,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "base/function_ref.h"
 #include "base/ids.h"
 
 namespace ram::consensus {
@@ -44,14 +48,19 @@ class Flow {
     size_t count = 0;
   };
 
+  // As Transport::is_in_transit(). It is asked only about entries that might be repeated.
+  using InTransit = FunctionRef<bool()>;
+
   // The engine asks for `count` entries after `previous` to be sent to a member that is known to
   // have `match` (0: nothing is known).
   void want(Instant now, const EntryLog& log, const FlowLimits& limits, LogIndex previous,
-            size_t count, LogIndex match);
+            size_t count, LogIndex match, InTransit is_in_transit);
   // The member is known to have `match`.
   void acknowledge(Instant now, const EntryLog& log, LogIndex match);
   // What is on its way never arrives.
   void lose(Instant now);
+  // The same, only for the entries after `kept`.
+  void lose_after(Instant now, const EntryLog& log, LogIndex kept);
   // True if the engine asked, since this was last called, for what was sent already, and did not
   // get it.
   bool was_asked_again() { return std::exchange(asked_again_, false); }
@@ -75,7 +84,7 @@ class Flow {
   void on_beat(Instant now) { beat_ = now; }
   // True if a heartbeat that names `previous` may overtake what it names: the member would refuse
   // it, and the engine take for lost what is only slow.
-  bool outruns(const EntryLog& log, LogIndex previous) const;
+  bool outruns(const EntryLog& log, LogIndex previous, InTransit is_in_transit) const;
 
   // More is on its way, or waits for that, than a heartbeat may wait behind.
   bool heavy() const;
@@ -94,7 +103,7 @@ class Flow {
   bool is_syncing_ = false;
   // Limits the window until the member has caught up.
   uint32_t slow_start_bytes_ = UINT32_MAX;
-  Instant moved_{};     // when base_ last moved, or sending began anew
+  Instant moved_{};     // when base_ last moved, sending began anew, or bytes were in transit
   size_t awaited_ = 0;  // bytes on their way right after that: what follows them delays no answer
   Instant beat_{};      // when the last heartbeat went
 };

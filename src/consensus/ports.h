@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <span>
 
+#include "base/clock.h"
 #include "base/ids.h"
 #include "consensus/message.h"
 
@@ -22,6 +23,9 @@ class Transport {
   virtual ~Transport() = default;
   // Carries `message` to `to`, or loses it. May be kept: payloads are shared bytes.
   virtual void send(NodeId to, Message message) = 0;
+  // Whether entries that were sent to `to` are known to be still in transit, so that a repeat would
+  // only queue up behind them. It may take a system call.
+  virtual bool is_in_transit(Instant /*now*/, NodeId /*to*/) { return false; }
 };
 
 class StateMachine {

@@ -220,10 +220,10 @@ void Replica::campaign(Instant now) {
   finish();
 }
 
-void Replica::lost(Instant now, NodeId member) {
+void Replica::lost(Instant now, NodeId member, LogIndex kept) {
   tick(now);
   if (const auto flow = flows_.find(member); flow != flows_.end()) {
-    flow->second.lose(now_);
+    flow->second.lose_after(now_, log_, kept);
     pump(member, flow->second);
   }
   finish();

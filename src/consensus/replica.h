@@ -113,8 +113,8 @@ class Replica {
   void review_election(FunctionRef<bool(NodeId)> is_connected) {
     if (is_in_election()) candidate_wait_.review(id_, latest_, is_connected);
   }
-  // What is on its way to `member` is lost: the stream that carried it broke.
-  void lost(Instant now, NodeId member);
+  // What is on its way to `member` is lost, apart from the entries up to `kept`.
+  void lost(Instant now, NodeId member, LogIndex kept = {});
   // Once at the end of each pass of the loop, after its submits and receives: what was appended
   // counts from here on.
   void flush(Instant now);

@@ -263,7 +263,8 @@ void Replica::post(EngineStep::Outgoing& outgoing) {
 // The engine asks by number of entries alone: bytes are bounded here, and messages cut.
 void Replica::post_append(NodeId to, const AppendEntries& head, size_t count) {
   Flow& flow = flows_[to];
-  flow.want(now_, log_, flow_limits_, head.previous, count, engine_.match(to));
+  flow.want(now_, log_, flow_limits_, head.previous, count, engine_.match(to),
+            [&] { return transport_.is_in_transit(now_, to); });
   const size_t mark = outbox_.size();
   const bool due = flow.beat_due(now_, flow_limits_);
   if (count == 0 || (flow.heavy() && due)) {
@@ -276,7 +277,8 @@ void Replica::post_append(NodeId to, const AppendEntries& head, size_t count) {
 
 void Replica::post_heartbeat(NodeId to, Flow& flow, LogIndex previous, Term previous_term) {
   const LogIndex match = engine_.match(to);
-  if (match && term_at(match) && flow.outruns(log_, previous)) {
+  const auto is_in_transit = [&] { return transport_.is_in_transit(now_, to); };
+  if (match && term_at(match) && flow.outruns(log_, previous, is_in_transit)) {
     previous = match;
     previous_term = term_at(match);
   }

@@ -111,8 +111,11 @@ void NodeCore::beat_as_replica(Instant now) {
   const size_t ways = node_.replica().latest().servers.size();
   const Duration carried =
       carried_in(ways * own_.in_flight_bytes()) + node_.timeouts().resend_records;
-  // Records that wait for a long reservation are not lost.
-  if (const Instant sent = std::max(own_.oldest_sent(), last_renewal_);
+  if (own_.in_flight() > 0 && !node_.leads() && node_.peers().has_log_backlog(node_.leader())) {
+    records_in_transit_ = now;
+  }
+  // Records that wait for a long reservation, or for an even slower link, are not lost.
+  if (const Instant sent = std::max({own_.oldest_sent(), last_renewal_, records_in_transit_});
       sent != kNever && now - sent >= carried) {
     own_.doubt();
   }

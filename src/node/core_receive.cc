@@ -168,10 +168,18 @@ void NodeCore::take(Instant now, const Peer& from, Frame&& frame) {
   node_.wake();
 }
 
-void NodeCore::link_up(Instant now, const std::string& address) {
+void NodeCore::link_up(Instant now, const std::string& address, Lane lane) {
   if (is_frozen()) return;
+  // A large entry can break the control link, and still arrive on the log link. Relayed entries
+  // and records take either.
   const auto resend_if_affected = [&](NodeId member) {
-    if (node_.peers().is_routed_via(member, address)) resend_to(now, member);
+    const bool is_direct = node_.peers().address_of(member) == address;
+    if ((is_direct && lane == Lane::kLog) || node_.peers().is_relayed_via(member, address)) {
+      resend_to(now, member);
+    } else if (is_direct && !node_.leads()) {
+      reads_.asker().ask_again(kNever);
+      node_.wake();
+    }
   };
   if (node_.leads()) {
     const consensus::Configuration members = node_.replica().latest();
@@ -213,7 +221,7 @@ void NodeCore::on_message(Instant now, const Peer& from, const Heading& heading,
 void NodeCore::on_message(Instant now, const Peer& from, const Heading& heading,
                           const RelayLoss& loss) {
   if (!node_.accepts_from_member(from, heading)) return;
-  if (node_.peers().is_routed_via(loss.destination, node_.peers().address_of(from.id))) {
+  if (node_.peers().is_relayed_via(loss.destination, node_.peers().address_of(from.id))) {
     resend_to(now, loss.destination);
   }
 }

@@ -55,6 +55,9 @@ class Network {
   virtual std::optional<uint64_t> bytes_received(NodeId /*source*/, Lane /*lane*/) const {
     return std::nullopt;
   }
+  // The log link to `address` is up, and more than a few short frames have yet to reach the peer.
+  // It may take a system call.
+  virtual bool has_log_backlog(const std::string& /*address*/) { return false; }
   // The last attempt to connect to `address` was refused: its host is up, and nothing listens.
   virtual bool is_refused(const std::string& /*address*/) const { return false; }
   // A node runs at `address`, but it and this one do not accept each other's secret, certificate or

@@ -267,6 +267,11 @@ void NodeCore::send(NodeId to, consensus::Message message) {
   outbox_.add(to, std::move(message));
 }
 
+// A proxy empties the link long before the member has the entry.
+bool NodeCore::is_in_transit(Instant now, NodeId to) {
+  return availability_.is_receiving(now, to) || node_.peers().has_log_backlog(to);
+}
+
 void NodeCore::on_install(const consensus::SnapshotToken& token, NodeId from) {
   // No truncation: who waits for what the token covers goes on waiting (R8.1).
   forget_above(token.index);

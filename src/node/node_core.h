@@ -96,8 +96,8 @@ class NodeCore final : consensus::Transport,
 
   // The leader saves a copy of the frame if the caller keeps no other reference to `bytes`.
   void receive(Instant now, const Peer& from, SharedBytes bytes);
-  // The stream to `address` was made anew: what was sent before may be lost.
-  void link_up(Instant now, const std::string& address);
+  // The stream to `address` was made anew: what was sent on that lane before may be lost.
+  void link_up(Instant now, const std::string& address, Lane lane = Lane::kLog);
 
   // One transaction, as ram::Batch encodes it. `done` is called exactly once, perhaps at once.
   // `allow_oom`: see Batch::allow_oom().
@@ -235,6 +235,7 @@ class NodeCore final : consensus::Transport,
 
   // ---- ports of the replica, and the machine's sink (node_core.cc) ----
   void send(NodeId to, consensus::Message message) override;
+  bool is_in_transit(Instant now, NodeId to) override;
   void on_log_changed(LogIndex from) override;  // core_reads.cc
   void on_committed(LogIndex /*commit*/) override {}
   void on_install(const consensus::SnapshotToken& token, NodeId from) override;
@@ -433,6 +434,7 @@ class NodeCore final : consensus::Transport,
   Leadership leadership_;
   Term raised_in_;  // the last term in which this node logged the clock's revision floor
   Instant last_renewal_ = Instant::min();  // of any node's reservation, as far as is known here
+  Instant records_in_transit_ = Instant::min();  // when the link to the leader last had a backlog
   WaitingReads reads_;
   ReplicationWaits replication_waits_;
   Outbox outbox_;

@@ -14,8 +14,8 @@ namespace {
 
 // As Link::relax_if_idle() requires.
 constexpr Duration kSweepInterval = std::chrono::milliseconds(500);
-// A question may wait behind this much on the log lane. TCP sends that without a pause.
-constexpr size_t kBytesBeforeQuestionMax = size_t{4} << 10U;
+// This much on the log lane is no backlog, because TCP sends it without a pause.
+constexpr size_t kBytesWithoutBacklog = size_t{4} << 10U;
 
 }  // namespace
 
@@ -122,7 +122,7 @@ void PeerLinks::ask(const std::string& address, Pieces frame) {
   const bool may_use_log = !loop_.is_visited() || only_writes(address, Lane::kLog, frame);
   if (!may_use_log) loop_.post([this, address] { connect(address, Lane::kLog); });
   net::Link* const log = may_use_log ? link_to(address, Lane::kLog) : nullptr;
-  if (log == nullptr || !log->has_backlog_within(kBytesBeforeQuestionMax)) {
+  if (log == nullptr || !log->has_backlog_within(kBytesWithoutBacklog)) {
     return send(address, Lane::kControl, std::move(frame));
   }
   (void)log->send(frame);
@@ -179,6 +179,13 @@ std::string PeerLinks::reached_at(const std::string& address, NodeId incarnation
 
 void PeerLinks::locate(const std::string& address, NodeId incarnation) {
   routes_.locate(loop_.dispatched_until(), address, incarnation);
+}
+
+bool PeerLinks::has_log_backlog(const std::string& address) {
+  const std::string* const carrier = routes_.live_carrier(address, Lane::kLog);
+  if (carrier == nullptr) return false;
+  net::Link& link = *lane_of(Lane::kLog).at(*carrier).link;
+  return link.up() && !link.has_backlog_within(kBytesWithoutBacklog);
 }
 
 bool PeerLinks::is_refused(const std::string& address) const {
@@ -280,7 +287,7 @@ void PeerLinks::on_up(const std::string& address, Lane lane, NodeId peer) {
     }
   }
   if (lane == Lane::kBulk) return;
-  for (const std::string& one : addresses) events_.on_link_up(one);
+  for (const std::string& one : addresses) events_.on_link_up(one, lane);
 }
 
 // The control lane notices a partition first. On the other lanes, the kernel's retransmission

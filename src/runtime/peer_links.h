@@ -50,8 +50,8 @@ class PeerLinks final : public Network, private PeerRoutes::Io {
  public:
   struct Events {
     std::function<void(const Peer& from, SharedBytes frame)> on_frame;
-    // Frames sent earlier to `address`, on any lane but the bulk lane, may have been lost.
-    std::function<void(const std::string& address)> on_link_up;
+    // Frames sent earlier to `address` on `lane` may have been lost. The bulk lane is not reported.
+    std::function<void(const std::string& address, Lane lane)> on_link_up;
     std::function<void(std::string_view token)> on_crash_notice = {};
   };
 
@@ -92,6 +92,7 @@ class PeerLinks final : public Network, private PeerRoutes::Io {
   void answer(const std::string& address, Pieces frame, Duration probe_interval) override;
   void connect(const std::string& address, Lane lane) override { (void)link_to(address, lane); }
   void flush() override;
+  bool has_log_backlog(const std::string& address) override;
   bool is_refused(const std::string& address) const override;
   std::string rejection(const std::string& address) const override;
   bool may_lead_here(const std::string& address) const override;
@@ -155,7 +156,8 @@ class PeerLinks final : public Network, private PeerRoutes::Io {
   net::Hello self_;
   net::Lookup lookup_;
   PeerRoutes routes_;
-  CloneCheck clone_check_{loop_, random_, [this] { events_.on_link_up(self_.address); }};
+  CloneCheck clone_check_{loop_, random_,
+                          [this] { events_.on_link_up(self_.address, Lane::kControl); }};
   net::Inbound inbound_;
   std::array<ByAddress, kLaneCount> links_;  // by Lane
   net::Timer sweeper_;

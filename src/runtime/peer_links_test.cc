@@ -28,7 +28,7 @@ struct End {
       : links(
             loop, log, 1, 10s,
             {.on_frame = [this](const Peer& from, const SharedBytes&) { heard.push_back(from.id); },
-             .on_link_up = [this](const std::string& address) { ups.push_back(address); }},
+             .on_link_up = [this](const std::string& address, Lane) { ups.push_back(address); }},
             unused_max) {
     const Status status = links.listen(*net::Address::parse(listen));
     EXPECT_TRUE(status.ok()) << status.message();
@@ -272,7 +272,8 @@ TEST(PeerLinks, AHandshakeMayTakeAsLongAsTheClustersSettingAllows) {
   net::Loop loop, stalled;
   End bob(stalled, kBob, "127.0.0.1:0");
   net::TestLog log;
-  PeerLinks alice(loop, log, 1, 500ms, {.on_frame = {}, .on_link_up = [](const std::string&) {}});
+  PeerLinks alice(loop, log, 1, 500ms,
+                  {.on_frame = {}, .on_link_up = [](const std::string&, Lane) {}});
   ASSERT_TRUE(alice.listen(*net::Address::parse("127.0.0.1:0")).ok());
   alice.become(kAlice, "127.0.0.1:1", "alice");
   const std::string to = bob.at("127.0.0.1");
@@ -376,7 +377,7 @@ class NamedNodes {
                      [&all, its_id](const Peer&, const SharedBytes& frame) {
                        all.reached_[std::string(frame.view())] = its_id;
                      },
-                 .on_link_up = [](const std::string&) {}}) {}
+                 .on_link_up = [](const std::string&, Lane) {}}) {}
     NodeId id;
     PeerLinks links;
   };

@@ -128,6 +128,12 @@ const PeerRoutes::Route* PeerRoutes::live(const Route& route, Lane lane) const {
   return carrier.state == State::kUp && carrier.peer == route.peer ? &carrier : nullptr;
 }
 
+const std::string* PeerRoutes::live_carrier(const std::string& address, Lane lane) const {
+  const auto found = routes(lane).find(address);
+  if (found == routes(lane).end() || live(found->second, lane) == nullptr) return nullptr;
+  return found->second.state == State::kSharing ? &found->second.carrier : &found->first;
+}
+
 const PeerRoutes::Route* PeerRoutes::live_control(const std::string& address) const {
   const auto found = routes(Lane::kControl).find(address);
   return found == routes(Lane::kControl).end() ? nullptr : live(found->second, Lane::kControl);

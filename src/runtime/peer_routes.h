@@ -85,6 +85,9 @@ class PeerRoutes {
   void on_disconnected(const net::PeerInfo& from);
   void on_lookup(Instant now, const std::string& address, const std::vector<net::Endpoint>& answer);
 
+  // As use(), but it changes nothing. Null: the route has no link that is up.
+  const std::string* live_carrier(const std::string& address, Lane lane) const;
+
   // ---- questions about a control route ----
 
   // The node to which its link, or the one that it shares, is up. None: there is no such link.

@@ -244,9 +244,9 @@ Status Runtime::listen() {
     news_ = true;
     core_->receive(loop_->now(), from, std::move(frame));
   };
-  const auto on_link_up = [this](const std::string& address) {
+  const auto on_link_up = [this](const std::string& address, Lane lane) {
     news_ = true;
-    core_->link_up(loop_->now(), address);
+    core_->link_up(loop_->now(), address, lane);
   };
   const auto on_crash_notice = [this](std::string_view token) {
     news_ = true;

@@ -177,6 +177,10 @@ class Network:
         words = self._tell(f"count {source.number} {target.number}").split()
         return int(words[1]), int(words[3])
 
+    def bytes_carried(self, source, target):
+        """Since the path was set, with the headers."""
+        return int(self._tell(f"count {source.number} {target.number}").split()[5])
+
 
 def network_or_skip(count, seed):
     """A Network; where there can be none, says so in ctest's word for it, and ends the process."""

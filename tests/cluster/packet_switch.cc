@@ -16,7 +16,7 @@
 //       lost. The Nth large packet is damaged in a way that TCP does not notice. Small packets, of
 //       up to 1000 bytes, are also lost at their own rate.
 //   count FROM TO
-//       Answers `carried N lost N`, since the path was set.
+//       Answers `carried N lost N bytes N`, since the path was set.
 //
 // What is on its way when a path changes arrives all the same. Ends with its standard input.
 //
@@ -70,6 +70,7 @@ struct Path {
   bool down = false;
   Clock::time_point turns = Clock::time_point::max();
   uint64_t carried = 0;
+  uint64_t carried_bytes = 0;
   uint64_t lost = 0;
 };
 
@@ -149,24 +150,24 @@ class Switch {
         std::max(path.lost_share, packet.size() > 1000 ? 0 : path.small_lost_share);
     if (path.down || !fits || port_of(packet) == path.closed_port || draw(0, 1) < share) {
       ++path.lost;
-    } else if (packet.size() > 1000 && path.until_damage > 0 && --path.until_damage == 0) {
+      return;
+    }
+    ++path.carried;
+    path.carried_bytes += packet.size();
+    if (packet.size() > 1000 && path.until_damage > 0 && --path.until_damage == 0) {
       // The checksum does not depend on the order of 16-bit words.
       std::string damaged(packet);
       std::rotate(damaged.begin() + 500, damaged.begin() + 502, damaged.begin() + 600);
-      ++path.carried;
       deliver(to, damaged);
     } else if (path.bytes_per_second > 0) {
-      ++path.carried;
       path.busy_until = std::max(path.busy_until, now) +
                         ticks(1000 * static_cast<double>(packet.size()) / path.bytes_per_second);
       on_the_way_.push({path.busy_until, ++order_, to, std::string(packet)});
     } else if (path.delay.given) {
       const double delay =
           draw(path.delay.first - path.delay.second, path.delay.first + path.delay.second);
-      ++path.carried;
       on_the_way_.push({now + ticks(delay), ++order_, to, std::string(packet)});
     } else {
-      ++path.carried;
       deliver(to, packet);
     }
   }
@@ -212,7 +213,8 @@ class Switch {
     if (!(words >> verb >> from >> to)) return "what? " + command;
     Path& path = paths_[{from, to}];
     if (verb == "count") {
-      return "carried " + std::to_string(path.carried) + " lost " + std::to_string(path.lost);
+      return "carried " + std::to_string(path.carried) + " lost " + std::to_string(path.lost) +
+             " bytes " + std::to_string(path.carried_bytes);
     }
     if (verb != "path") return "what? " + command;
     Path next;

@@ -131,7 +131,34 @@ def wait_until_replaced(at, victim, standby):
                          == ("standby", "voter"), "the standby has the vote")
 
 
+def cross_slow_links(sender, receivers, writer, size, **how):
+    """Writes `size` bytes at `sender`, whose paths to `receivers` are as `how` says. Returns how
+    long the writes at `writer` then pause, and the most copies that one of those paths carries."""
+    NETWORK.heal()
+    key = os.urandom(8).hex()
+    for node in (sender, *receivers):
+        wait_for_write(node)
+    for node in receivers:
+        NETWORK.path(sender.place, node.place, **how)
+    began = time.monotonic()
+    succeeds(sender, "SET", key, "x" * size)  # it may outlast the request timeout
+    wait_for_write(writer)
+    pause = time.monotonic() - began
+    for node in receivers:
+        wait_for_write(node)  # which waits behind any copy
+        assert node.ask("STRLEN", key) == size
+    carried = max(NETWORK.bytes_carried(sender.place, node.place) for node in receivers)
+    return pause, carried / size
+
+
 class Always(unittest.TestCase):
+    def test_a_large_entry_crosses_a_slow_link_once(self):
+        def scenario(leader, *followers):
+            _, copies = cross_slow_links(leader, followers, followers[0], 300_000, rate=125e3)
+            self.assertLess(copies, 1.8)
+        with cluster() as (_, *voters):
+            nodes.without_election(voters, scenario)
+
     def test_a_leader_whose_entries_do_not_arrive_is_replaced(self):
         with cluster() as (_, leader, follower, other):
             for node in (follower, other):
@@ -206,6 +233,24 @@ class Measured(unittest.TestCase):
             wait_for_write(follower)
             self.assertEqual(follower.ask("STRLEN", "large"), 4 << 20)
             self.assertEqual(follower.status()["term"], term)
+
+    def test_a_leader_on_a_very_slow_link(self):
+        for size, rate in ((50_000, 62_500), (200_000, 62_500), (1_000_000, 125_000)):
+            with cluster() as (_, leader, *followers):
+                pause, _ = cross_slow_links(leader, followers, followers[0], size, rate=rate)
+                # Headers and heartbeats take their share of the link.
+                self.below(1.4 * size / rate + 1, f"pause for {size} bytes, s", pause)
+
+    def test_a_leader_on_a_lossy_link(self):
+        with cluster() as (_, leader, *followers):
+            _, copies = cross_slow_links(leader, followers, followers[0], 4_000_000, lost=0.05,
+                                         delay="20,0")
+            self.below(1.8, "copies", copies)
+
+    def test_a_follower_on_a_very_slow_link(self):
+        with cluster() as (_, leader, follower, _):
+            _, copies = cross_slow_links(follower, [leader], follower, 500_000, rate=125e3)
+            self.below(1.8, "copies", copies)
 
     def test_large_values_while_heartbeats_are_lost(self):
         """A full queue loses the leader's small packets, while its entry keeps arriving. Some

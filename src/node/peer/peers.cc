@@ -369,10 +369,15 @@ std::optional<Instant> Peers::last_heard(NodeId member) const {
   return heard == heard_.end() ? std::nullopt : std::optional(heard->second);
 }
 
-bool Peers::is_routed_via(NodeId member, const std::string& address) const {
+bool Peers::is_relayed_via(NodeId member, const std::string& address) const {
   const auto carrier = carriers_.find(member);
-  return address_of(member) == address ||
-         (carrier != carriers_.end() && address_of(carrier->second) == address);
+  return carrier != carriers_.end() && address_of(carrier->second) == address;
+}
+
+bool Peers::has_log_backlog(NodeId member) {
+  const auto carrier = carriers_.find(member);
+  return network_.has_log_backlog(address_of(member)) ||
+         (carrier != carriers_.end() && network_.has_log_backlog(address_of(carrier->second)));
 }
 
 bool Peers::has_relayed_to(NodeId member, Instant since) const {

@@ -131,8 +131,10 @@ class Peers {
   std::vector<std::string> addresses_of_strangers() const;
   // Returns nothing if `member` was not heard directly since enter().
   std::optional<Instant> last_heard(NodeId member) const;
-  // Whether `address` is that of `member`, or of the carrier that relays to it.
-  bool is_routed_via(NodeId member, const std::string& address) const;
+  // Whether `address` is that of the carrier that relays to `member`.
+  bool is_relayed_via(NodeId member, const std::string& address) const;
+  // As Network::has_log_backlog(), for the link to `member` or to its carrier.
+  bool has_log_backlog(NodeId member);
   // Whether this node has relayed a message to `member` at or after `since`.
   bool has_relayed_to(NodeId member, Instant since) const;
   bool is_refused(const std::string& address) const { return network_.is_refused(address); }

@@ -111,6 +111,12 @@ bool Availability::is_behind(Instant now, NodeId member) const {
          found->second.progress.lag() >= node_.timeouts().election_max;
 }
 
+bool Availability::is_receiving(Instant now, NodeId member) const {
+  const auto found = led_.members.find(member);
+  return found != led_.members.end() &&
+         now < found->second.progress.log_bytes_seen() + node_.timeouts().missed_heartbeats;
+}
+
 // One link may have to carry the same entries for all members.
 Duration Availability::transfer_time(LogIndex match) const {
   const consensus::EntryLog& log = node_.replica().log();
@@ -170,7 +176,9 @@ void Availability::end_silence(Instant now) {
   led_.silent_after = {};
   node_.log().info("this leader sends heartbeats again");
   for (auto& [id, member] : led_.members) {
-    if (std::exchange(member.lacks_entries, false)) node_.replica().lost(now, id);
+    if (const std::optional<LogIndex> kept = std::exchange(member.withheld_after, std::nullopt)) {
+      node_.replica().lost(now, id, *kept);
+    }
   }
 }
 
@@ -178,8 +186,10 @@ bool Availability::withholds(NodeId to, const consensus::Message& message) {
   if (!leads()) return false;
   const auto* append = std::get_if<consensus::AppendEntries>(&message);
   if (append == nullptr) return std::holds_alternative<consensus::InstallSnapshot>(message);
-  if (const auto found = led_.members.find(to); found != led_.members.end()) {
-    found->second.lacks_entries |= !append->entries.empty();
+  const auto found = led_.members.find(to);
+  if (found != led_.members.end() && !append->entries.empty()) {
+    std::optional<LogIndex>& after = found->second.withheld_after;
+    after = std::min(after.value_or(append->previous), append->previous);
   }
   return true;
 }

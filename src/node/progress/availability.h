@@ -10,6 +10,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -72,6 +73,8 @@ class Availability {
 
   bool needs_snapshot(NodeId member) const;
   bool is_behind(Instant now, NodeId member) const;
+  // It has lately reported further bytes on its log connection.
+  bool is_receiving(Instant now, NodeId member) const;
   // The standbys that slow writes, and in a fleet such voters too (late_members.h). Empty unless
   // this node leads.
   std::vector<NodeId> late_members(Instant now) const;
@@ -107,8 +110,8 @@ class Availability {
     Instant prompt_from = Instant::min();  // it counts as keeping up from then on
     Instant slow_until = Instant::min();   // it is reported as slow until then
     Duration unleased_for{};
-    LogIndex missed;             // it lacks this entry, which waited until its short grant ran out
-    bool lacks_entries = false;  // entries were withheld from it
+    LogIndex missed;  // it lacks this entry, which waited until its short grant ran out
+    std::optional<LogIndex> withheld_after;  // the entries after it were withheld from this member
   };
   // A committed entry that is not stable, because a lease holder lacks it.
   struct Wait {

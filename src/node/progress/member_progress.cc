@@ -30,6 +30,9 @@ void MemberProgress::observe(const Sample& sample) {
   const bool has_acknowledged = std::exchange(match_, sample.match) < sample.match;
   const bool has_received = std::exchange(has_new_bytes_, false);
   is_waiting_ = !has_acknowledged && match_ < owed_;
+  if (has_received && is_waiting_ && answer_.counts == ProgressAnswer::Counts::kLog) {
+    log_bytes_seen_ = sample.now;
+  }
   const bool counts_bytes = answer_.counts != ProgressAnswer::Counts::kNothing;
   const Instant due = owed_since_ + (counts_bytes ? Duration() : transfer_time_);
   const bool is_current = has_answered && (!is_waiting_ || echo <= due);

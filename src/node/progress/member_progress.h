@@ -39,6 +39,8 @@ class MemberProgress {
   bool is_waiting() const { return is_waiting_; }
   // How long the member takes to acknowledge an entry that the others have committed.
   Duration lag() const { return std::max(last_lag_, current_lag_); }
+  // The last sample that found further bytes on the log connection while is_waiting().
+  Instant log_bytes_seen() const { return log_bytes_seen_; }
   const ProgressAnswer& last_answer() const { return answer_; }
 
  private:
@@ -57,6 +59,7 @@ class MemberProgress {
 
   ProgressAnswer answer_{.term = {}, .echo = Instant::min()};
   bool has_new_bytes_ = false;
+  Instant log_bytes_seen_ = Instant::min();
   // Since match_ last moved: whether the log connection was replaced, and the most bytes that a
   // replacement carried before it broke too. A link that keeps breaking must get further each time.
   bool has_reconnected_ = false;
