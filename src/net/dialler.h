@@ -38,7 +38,6 @@ class Dialler {
   void cancel();
   // Notes that `known` works. Later dials try it first if it is among their addresses.
   void prefer(const Endpoint& known) { preferred_ = known; }
-  const Endpoint& preferred() const { return preferred_; }
 
  private:
   void dial_next();

@@ -78,21 +78,23 @@ void Link::resolve() {
 
 void Link::resolved(Result<std::vector<Endpoint>> answer) {
   if (answer.ok()) {
-    endpoints_ = std::move(*answer);
+    options_.known->on_answer(*answer);
     unresolved_.clear();
   }
   if (state_ != State::kResolving) return;  // late: for the next attempt
   if (!answer.ok()) return resolving_failed(answer.status().message());
-  dial(endpoints_);
+  dial(std::move(*answer));
 }
 
 void Link::resolving_failed(const std::string& why) {
   const bool is_news = std::exchange(unresolved_, why).empty();
-  if (endpoints_.empty()) return attempt_failed(why);
+  std::vector<Endpoint> fallback = options_.known->fallback();
+  if (fallback.empty()) return attempt_failed(why);
   if (is_news && options_.self.lane == Lane::kControl) {
     log_.info(name() + ": " + why + "; trying its last address");
   }
-  dial(endpoints_);
+  if (const std::optional<Endpoint>& reached = options_.known->reached()) dialler_.prefer(*reached);
+  dial(std::move(fallback));
 }
 
 void Link::dial(std::vector<Endpoint> to) {
@@ -280,7 +282,8 @@ void Link::came_up(NodeId peer) {
   if (std::exchange(required_, NodeId()) && !early_.empty()) send_early_frames();
   peer_ = peer;
   up_since_ = loop_.now();
-  dialler_.prefer(stream_->peer());
+  last_endpoint_ = stream_->peer();
+  dialler_.prefer(last_endpoint_);
   trouble_.clear();
   was_met_ = false;
   rejection_.clear();

@@ -20,7 +20,8 @@
 //
 // A link to a DNS name tries its Shortcut first, if it has one, and then asks DNS. The peer's id
 // must match there. A failure of that step is not reported, and no frame is sent before it
-// succeeds. A link with a binding Shortcut dials nothing else.
+// succeeds. A link with a binding Shortcut dials nothing else. If DNS fails, the link dials the
+// fallback of its KnownEndpoints.
 //
 // Where peers prove themselves (peer_security.h) it is dialled with TLS. If that leads nowhere, and
 // the proof is optional, without it at once: the peer may not have it yet.
@@ -47,6 +48,7 @@
 #include "net/frame.h"
 #include "net/handshake_timeout.h"
 #include "net/hello.h"
+#include "net/known_endpoints.h"
 #include "net/loop.h"
 #include "net/peer_security.h"
 #include "net/rejection.h"
@@ -81,6 +83,9 @@ struct LinkOptions {
   const PeerSecurity* security = nullptr;  // null: nobody proves anything. Outlives the link
   std::optional<Shortcut> shortcut = {};
   Lookup lookup = nullptr;
+  // The link notes the answers of DNS there. Only its owner can tell where it has reached the right
+  // node. Shared, so that it outlasts the link; never null.
+  std::shared_ptr<KnownEndpoints> known = std::make_shared<KnownEndpoints>();
 };
 
 struct LinkEvents {
@@ -143,7 +148,7 @@ class Link {
   bool has_backlog_within(size_t bytes);
   const Address& to() const { return options_.to; }
   // Where the link was last up; Endpoint() if it never was.
-  const Endpoint& last_endpoint() const { return dialler_.preferred(); }
+  const Endpoint& last_endpoint() const { return last_endpoint_; }
 
  private:
   enum class State {
@@ -188,7 +193,6 @@ class Link {
 
   State state_ = State::kWaiting;
   Resolver resolver_;
-  std::vector<Endpoint> endpoints_;  // those of the last good answer
   std::string unresolved_;
   NodeId required_;  // while the shortcut is tried: its peer
   Dialler dialler_;
@@ -203,6 +207,7 @@ class Link {
   size_t backlog_bound_ = 0;        // at least what the peer's kernel lacks
   FrameReader answer_reader_{kHelloBytesMax};
   NodeId peer_;
+  Endpoint last_endpoint_;
 
   Timer timer_;  // ends a wait, or a step of an attempt that takes too long
   HandshakeTimeout handshake_timeout_;

@@ -418,6 +418,24 @@ TEST_F(LinkTest, FindsAPeerByName) {
   EXPECT_EQ(lost->trouble().rfind("cannot resolve no-such-host.invalid: ", 0), 0U);
 }
 
+TEST_F(LinkTest, WithoutDnsItDialsWhereThePeerWasReachedAndThenTheLastAnswer) {
+  auto bob = std::make_unique<Bob>(loop, log);
+  Bob other(loop, log, {.self = NodeId(0xc)});
+  LinkOptions given = options({"bob.test", 1});
+  given.lookup = [](const Address&) -> Result<std::vector<Endpoint>> {
+    return Status::unavailable("DNS fails");
+  };
+  given.known->on_answer({other.endpoint()});
+  const auto link = dial(given);
+  ASSERT_TRUE(until([&] { return link->peer() == NodeId(0xc); }));
+  given.known->on_reached(bob->endpoint());
+  given.known->on_answer({other.endpoint()});
+  link->redial("the test asks");
+  ASSERT_TRUE(until([&] { return link->peer() == kBob; }));
+  bob.reset();
+  EXPECT_TRUE(until([&] { return link->peer() == NodeId(0xc); }));
+}
+
 TEST_F(LinkTest, AShortcutNeedsNoDns) {
   Bob bob(loop, log);
   LinkOptions given = options({"no-such-host.invalid", 1});

@@ -211,7 +211,8 @@ bool PeerLinks::may_lead_here(const std::string& address) const {
 // ---- the decisions of PeerRoutes ----
 
 void PeerLinks::dial(const std::string& address, Lane lane,
-                     const std::optional<net::Shortcut>& shortcut) {
+                     const std::optional<net::Shortcut>& shortcut,
+                     std::shared_ptr<net::KnownEndpoints> known) {
   Outbound& outbound = lane_of(lane)[address];
   const Result<net::Address> to = net::Address::parse(address);
   if (!to.ok() || to->port == 0) {
@@ -230,6 +231,7 @@ void PeerLinks::dial(const std::string& address, Lane lane,
   options.security = security_.get();
   options.lookup = lookup_;
   options.shortcut = shortcut;
+  options.known = std::move(known);
   outbound.link = std::make_unique<net::Link>(loop_, random_, log_, std::move(options),
                                               events_of(address, lane));
 }
@@ -248,7 +250,7 @@ void PeerLinks::look_up(const std::string& address) {
   if (resolver == nullptr) resolver = std::make_unique<net::Resolver>(loop_, lookup_);
   if (resolver->asking()) return;
   const auto on_answer = [this, address](const Result<std::vector<net::Endpoint>>& answer) {
-    if (answer.ok()) routes_.on_lookup(loop_.now(), address, *answer);
+    routes_.on_lookup(loop_.now(), address, answer.ok() ? *answer : std::vector<net::Endpoint>());
   };
   resolver->ask(*net::Address::parse(address), on_answer);
 }

@@ -124,8 +124,8 @@ class PeerLinks final : public Network, private PeerRoutes::Io {
   using ByAddress = std::map<std::string, Outbound>;
 
   // PeerRoutes::Io.
-  void dial(const std::string& address, Lane lane,
-            const std::optional<net::Shortcut>& shortcut) override;
+  void dial(const std::string& address, Lane lane, const std::optional<net::Shortcut>& shortcut,
+            std::shared_ptr<net::KnownEndpoints> known) override;
   void set_shortcut(const std::string& address, Lane lane,
                     const std::optional<net::Shortcut>& shortcut) override;
   void close(const std::string& address, Lane lane) override;

@@ -74,7 +74,8 @@ const std::string* PeerRoutes::use(Instant now, const std::string& address, Lane
 void PeerRoutes::dial(const std::string& address, Lane lane, Route& route) {
   route.state = State::kDialling;
   route.peer = NodeId();
-  io_.dial(address, lane, lane == Lane::kControl ? std::nullopt : shortcut_by_control(address));
+  io_.dial(address, lane, lane == Lane::kControl ? std::nullopt : shortcut_by_control(address),
+           known_of(address));
 }
 
 void PeerRoutes::review(Instant now) {
@@ -107,7 +108,10 @@ std::vector<std::string> PeerRoutes::on_up(Instant now, const std::string& addre
     addresses.push_back(alias);
   }
   if (lane == Lane::kControl) {
-    for (const std::string& one : addresses) follow_control(one);
+    for (const std::string& one : addresses) {
+      follow_control(one);
+      note_reached(one);
+    }
   }
   return addresses;
 }
@@ -200,6 +204,7 @@ void PeerRoutes::locate(Instant now, const std::string& address, NodeId incarnat
   }
   set_shortcut(address, Lane::kControl, shortcut_by_claim(address, member));
   follow_control(address);
+  note_reached(address);
 }
 
 NodeId PeerRoutes::only_claimant(const std::string& address, const Member& member) const {
@@ -274,7 +279,36 @@ void PeerRoutes::on_lookup(Instant now, const std::string& address,
                            const std::vector<net::Endpoint>& answer) {
   if (!may_be_misled(now, address)) return;
   Route& route = routes(Lane::kControl).at(address);
-  if (std::ranges::count(answer, route.reached) == 0) dial(address, Lane::kControl, route);
+  net::KnownEndpoints& known = *known_.at(address);
+  if (!answer.empty()) {
+    known.on_answer(answer);
+    if (std::ranges::count(answer, route.reached) == 0) dial(address, Lane::kControl, route);
+  } else if (known.reached() && *known.reached() != route.reached) {
+    // Otherwise the new link would reach the same wrong node, for as long as the member is down.
+    known.forget_answer();
+    dial(address, Lane::kControl, route);
+  }
+}
+
+// ---- rule 6: without DNS ----
+
+std::shared_ptr<net::KnownEndpoints> PeerRoutes::known_of(const std::string& address) {
+  if (const auto found = known_.find(address); found != known_.end()) return found->second;
+  if (known_.size() >= kPeerLinksMax) {
+    std::erase_if(known_, [&](const auto& entry) {
+      return std::ranges::none_of(kLanes,
+                                  [&](Lane lane) { return routes(lane).contains(entry.first); });
+    });
+  }
+  return known_[address] = std::make_shared<net::KnownEndpoints>();
+}
+
+// Any other process that answers there may be a clone, or have taken over an old IP address.
+void PeerRoutes::note_reached(const std::string& address) {
+  const auto member = members_.find(address);
+  const Route* const control = live_control(address);
+  if (member == members_.end() || control == nullptr) return;
+  if (control->peer == member->second.incarnation) known_.at(address)->on_reached(control->reached);
 }
 
 }  // namespace ram::node

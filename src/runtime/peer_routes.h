@@ -14,6 +14,8 @@
 // 4. A route is dialled again, once, when another node than its peer claims its address.
 // 5. A name that may lead to the wrong node is looked up at each review. It is dialled again only
 //    if the answer lacks the IP address that it has reached.
+// 6. If DNS fails, a name is dialled where its member's incarnation was last reached, and then at
+//    the last answer. Both outlast the route. So a peer that has not moved needs no DNS.
 //
 // It does no I/O, and reads no clock. Not thread-safe.
 #pragma once
@@ -22,6 +24,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -32,6 +35,7 @@
 #include "base/lane.h"
 #include "net/address.h"
 #include "net/inbound.h"
+#include "net/known_endpoints.h"
 #include "net/link.h"
 
 namespace ram::node {
@@ -45,13 +49,14 @@ class PeerRoutes {
     // Gives the route a new link, in place of any other. As a net::Link does, it resolves the
     // address, and reconnects until it is closed.
     virtual void dial(const std::string& address, Lane lane,
-                      const std::optional<net::Shortcut>& shortcut) = 0;
+                      const std::optional<net::Shortcut>& shortcut,
+                      std::shared_ptr<net::KnownEndpoints> known) = 0;
     // As net::Link::set_shortcut(). The route has a link of its own.
     virtual void set_shortcut(const std::string& address, Lane lane,
                               const std::optional<net::Shortcut>& shortcut) = 0;
     // Closes the route's link, if it has one. No on_down() follows.
     virtual void close(const std::string& address, Lane lane) = 0;
-    // Asks DNS for a control route, unless it is asking already. Only a success is reported.
+    // Asks DNS for a control route, unless it is asking already.
     virtual void look_up(const std::string& address) = 0;
     // The route is gone: closes its link, and cancels its lookup.
     virtual void drop(const std::string& address, Lane lane) = 0;
@@ -62,7 +67,7 @@ class PeerRoutes {
 
   // ---- what this node wants ----
 
-  // Takes a new identity, and forgets all routes and members. Claims stay.
+  // Takes a new identity, and forgets all routes and members. Claims and known endpoints stay.
   void become(NodeId self, const std::string& address);
   // Returns the address whose link takes a frame for `address`, valid until the next call that is
   // not const. Null: the lane has kPeerLinksMax routes in use.
@@ -83,6 +88,7 @@ class PeerRoutes {
   // A link that a peer has dialled is open, or closed.
   void on_connected(const net::PeerInfo& from);
   void on_disconnected(const net::PeerInfo& from);
+  // `answer` is empty if DNS has failed.
   void on_lookup(Instant now, const std::string& address, const std::vector<net::Endpoint>& answer);
 
   // As use(), but it changes nothing. Null: the route has no link that is up.
@@ -132,6 +138,8 @@ class PeerRoutes {
   const Route* live(const Route& route, Lane lane) const;
   const Route* live_control(const std::string& address) const;
   void dial(const std::string& address, Lane lane, Route& route);
+  std::shared_ptr<net::KnownEndpoints> known_of(const std::string& address);
+  void note_reached(const std::string& address);
   void set_shortcut(const std::string& address, Lane lane,
                     const std::optional<net::Shortcut>& shortcut);
   void follow_control(const std::string& address);
@@ -151,6 +159,8 @@ class PeerRoutes {
   std::array<ByAddress, kLaneCount> routes_;          // by Lane
   std::map<std::string, Member> members_;             // each goes with its control route
   std::map<std::string, std::vector<Claim>> claims_;  // oldest first; never an empty list
+  // Of each route's address, and of some former ones. Shared with the links.
+  std::map<std::string, std::shared_ptr<net::KnownEndpoints>> known_;
 };
 
 }  // namespace ram::node

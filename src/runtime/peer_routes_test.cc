@@ -71,11 +71,43 @@ class Cluster {
       records_.erase({is_first ? one.name : other.name, is_first ? other.name : one.name});
     });
   }
+  // Each node still finds itself.
+  void fail_dns() {
+    records_.clear();
+    for_pairs([&](Node& asker, Node& node) {
+      if (&asker != &node) records_[{asker.name, node.name}] = {Endpoints()};
+    });
+  }
+  // One node restarts in place, takes a new id, or loses its connections. While it is down, DNS may
+  // briefly give wrong answers for it, and a copy may connect. DNS fails afterwards.
+  void disturb_in_place() {
+    Node& node = any_node();
+    if (node.is_removed) return;
+    if (random().one_in(4)) return take_new_id(node);
+    if (random().one_in(4)) return node.process->cut_connections(1.0);
+    node.process.reset();
+    if (random().one_in(2)) start_copy(node);
+    for (const Node& asker : nodes_) {
+      if (random().one_in(2)) spoil_record(asker, node);
+    }
+    for (uint64_t ticks = random().below(12); ticks > 0; --ticks) tick();
+    copy_.reset();
+    fail_dns();
+    for (uint64_t ticks = random().below(4); ticks > 0; --ticks) tick();
+    start(node, Stage::kResuming);
+  }
   void stop_sending() { is_sending_ = false; }
 
   ::testing::AssertionResult all_lanes_reach_their_nodes() {
     if (settles([&] { return lost_.empty(); })) return ::testing::AssertionSuccess();
     return ::testing::AssertionFailure() << "frames do not arrive:" << lost_;
+  }
+  bool all_become_members() {
+    return settles([&] {
+      return lost_.empty() && std::ranges::all_of(nodes_, [](const Node& node) {
+               return node.is_removed || node.stage == Stage::kMember;
+             });
+    });
   }
   bool connections_end() { return stops_growing(network_.connections); }
   bool lookups_end() { return stops_growing(network_.lookups); }
@@ -123,7 +155,7 @@ class Cluster {
 
   Endpoints answer(const Process& asker, const std::string& name) {
     if (const auto found = records_.find({asker.address, name}); found != records_.end()) {
-      std::ranges::rotate(found->second, found->second.begin() + 1);
+      std::rotate(found->second.begin(), found->second.begin() + 1, found->second.end());
       return found->second.front();
     }
     const Node& node = *std::ranges::find_if(
@@ -327,6 +359,22 @@ TEST(PeerRoutes, AllLanesReachTheMembersIfOneOfEachPairHasTheRightAnswer) {
       cluster.correct_half_of_dns();
       ASSERT_TRUE(cluster.all_lanes_reach_their_nodes());
       ASSERT_TRUE(cluster.lookups_end());
+    }
+  });
+}
+
+// Half of the names never had a right answer, so only shortcuts have led to those nodes.
+TEST(PeerRoutes, APeerThatHasNotMovedSinceItWasLastReachedNeedsNoDns) {
+  for_seeds(/*has_members=*/true, [](Cluster& cluster) {
+    cluster.shake();
+    cluster.correct_half_of_dns();
+    ASSERT_TRUE(cluster.all_become_members());
+    cluster.fail_dns();
+    for (int round = 0; round < 3; ++round) {
+      cluster.disturb_in_place();
+      ASSERT_TRUE(cluster.all_lanes_reach_their_nodes()) << "without DNS";
+      ASSERT_TRUE(cluster.all_become_members());
+      ASSERT_TRUE(cluster.connections_end());
     }
   });
 }

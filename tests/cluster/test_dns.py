@@ -94,6 +94,21 @@ class WithoutDns(Pods):
             third = self.durable_pod(3, self.places[place]).start().wait_ok()
             self.assertNotIn("starting without an answer", third.log())
 
+    def test_a_member_that_once_moved_restarts_in_place_without_dns(self):
+        publish(self.places)
+        first, second, third = self.start([self.durable_pod(i) for i in (1, 2, 3)])
+        self.assertEqual(third.kill(signal.SIGTERM), 0)
+        third = self.durable_pod(3, self.places[4]).start().wait_ok()
+        for peer in (first, second):
+            peer.wait_logged(rf"(?s){name_of(3)}:7379 \(control\): down.*"
+                             rf"{name_of(3)}:7379 \(control\): up")
+        # DNS has never told the others of the new address.
+        publish({})
+        for stop in (signal.SIGTERM, signal.SIGKILL):
+            third.kill(stop)
+            ask(first, "SET", "key", stop.name)
+            self.assertEqual(ask(third.start().wait_ok(), "GET", "key"), stop.name.encode())
+
     def test_members_permute_their_addresses_while_dns_is_stale(self):
         publish(self.places)
         pods = dict(enumerate(self.start([self.durable_pod(i) for i in (1, 2, 3)]), start=1))

@@ -1,7 +1,7 @@
 // A network without sockets, in which processes obey their PeerRoutes.
 //
 // It keeps the rules of net::Link and net::Inbound that matter for addresses. A link tries its
-// shortcut, then DNS, then its last answer. A listener keeps only the newest connection of each
+// shortcut, then DNS, then its fallback. A listener keeps only the newest connection of each
 // source and lane, even if the dialler then finds that it has reached the wrong node. The two ends
 // of a connection notice each change separately, after a random delay.
 #pragma once
@@ -91,7 +91,7 @@ class Process final : private PeerRoutes::Io {
     // An answer arrives at least a tick after DNS has given it, so it can be out of date.
     std::erase_if(answers_, [&](const auto& entry) {
       if (network_.is_delayed()) return false;
-      if (!entry.second.empty()) routes.on_lookup(network_.now, entry.first, entry.second);
+      routes.on_lookup(network_.now, entry.first, entry.second);
       return true;
     });
     routes.review(network_.now);
@@ -130,13 +130,15 @@ class Process final : private PeerRoutes::Io {
     std::shared_ptr<Connection> connection;  // shared with the acceptor; null: between attempts
     bool is_up = false;
     Instant up_since = {};
-    Endpoints last_answer;
+    std::shared_ptr<net::KnownEndpoints> known;
   };
 
-  void dial(const std::string& to, Lane lane,
-            const std::optional<net::Shortcut>& shortcut) override {
+  void dial(const std::string& to, Lane lane, const std::optional<net::Shortcut>& shortcut,
+            std::shared_ptr<net::KnownEndpoints> known) override {
     close(to, lane);
-    links_[{lane, to}].shortcut = shortcut;
+    Link& link = links_[{lane, to}];
+    link.shortcut = shortcut;
+    link.known = std::move(known);
   }
   void set_shortcut(const std::string& to, Lane lane,
                     const std::optional<net::Shortcut>& shortcut) override {
@@ -187,8 +189,9 @@ class Process final : private PeerRoutes::Io {
     if (const std::optional<net::Shortcut> shortcut = link.shortcut) {
       if (connect(key, shortcut->at, shortcut->peer) || shortcut->is_binding) return;
     }
-    if (Endpoints answer = resolve(key.second); !answer.empty()) link.last_answer = answer;
-    for (const net::Endpoint& at : link.last_answer) {
+    const Endpoints answer = resolve(key.second);
+    if (!answer.empty()) link.known->on_answer(answer);
+    for (const net::Endpoint& at : answer.empty() ? link.known->fallback() : answer) {
       if (connect(key, at, NodeId())) return;
     }
   }
