@@ -54,6 +54,8 @@ ram_cluster_test(pair CASES Heals LABELS more)
 ram_cluster_test(pair_long FILE pair CASES Heals JustAfterACrash NoProof LABELS long
                  ENVIRONMENT RAM_PAIR_ROUNDS=10)
 ram_cluster_test(clones LABELS more)
+ram_cluster_test(copies CASES Clone RestoredVolumes Moves LABELS more)
+ram_cluster_test(copies_long FILE copies CASES CloneLong RestoredVolumesLong MovesLong LABELS long)
 ram_cluster_test(training LABELS more)
 ram_cluster_test(measures CASES Measures)
 ram_cluster_test(ycsb FILE measures CASES Ycsb LABELS more NEEDS bench_ycsb
@@ -169,7 +171,7 @@ foreach(case IN ITEMS Rejections Authorities Limits FullDisks SlowHandshakes)
 endforeach()
 ram_cluster_test(released)
 # These run the last release, which the steps `more` and `gate-upgrade` build first.
-foreach(case IN ITEMS MemoryOnly Durable Sharded)
+foreach(case IN ITEMS MemoryOnly Durable Moved Sharded)
   ram_cluster_test(upgrade_${case} FILE upgrade CASES ${case} LABELS more upgrade TIMEOUT 1800
                    NEEDS embedded_server ENVIRONMENT RAM_EMBEDDED=$<TARGET_FILE:embedded_server>)
 endforeach()

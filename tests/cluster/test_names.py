@@ -28,28 +28,33 @@ class Unavailable(Exception):
     """/etc/hosts cannot be replaced here; says why."""
 
 
+def _mount(source, target, flags):
+    if _LIBC.mount(source, target, None, flags, None) != 0:
+        raise Unavailable(f"{os.fsdecode(target)} cannot be replaced in a mount namespace: "
+                          f"{os.strerror(ctypes.get_errno())}")
+
+
+def replace_hosts(path):
+    """That file is /etc/hosts for this process and those that it starts from now on."""
+    if _LIBC.unshare(_CLONE_NEWNS) != 0:
+        raise Unavailable(f"a mount namespace cannot be made: {os.strerror(ctypes.get_errno())}")
+    _mount(b"none", b"/", _MS_REC | _MS_PRIVATE)  # the host's mounts stay as they are
+    _mount(os.fsencode(path), b"/etc/hosts", _MS_BIND)
+
+
 class Hosts:
     """What stands in /etc/hosts for this process and those that it starts from now on."""
 
     def __init__(self):
-        if _LIBC.unshare(_CLONE_NEWNS) != 0:
-            raise Unavailable(f"a mount namespace cannot be made: "
-                              f"{os.strerror(ctypes.get_errno())}")
         self._before = pathlib.Path("/etc/hosts").read_text(encoding="utf-8")
         self._directory = tempfile.TemporaryDirectory(prefix="ram-test-")
         self._path = pathlib.Path(self._directory.name) / "hosts"
         self._path.write_text(self._before, encoding="utf-8")
-        self._mount(b"none", b"/", _MS_REC | _MS_PRIVATE)  # the host's mounts stay as they are
-        self._mount(os.fsencode(self._path), b"/etc/hosts", _MS_BIND)
+        replace_hosts(self._path)
         resolv = pathlib.Path(self._directory.name) / "resolv.conf"
         resolv.write_text(f"nameserver {SILENT}\n"
                           f"options timeout:{RESOLVER_PATIENCE} attempts:1\n", encoding="utf-8")
-        self._mount(os.fsencode(resolv), b"/etc/resolv.conf", _MS_BIND)
-
-    def _mount(self, source, target, flags):
-        if _LIBC.mount(source, target, None, flags, None) != 0:
-            raise Unavailable(f"{os.fsdecode(target)} cannot be replaced in a mount namespace: "
-                              f"{os.strerror(ctypes.get_errno())}")
+        _mount(os.fsencode(resolv), b"/etc/resolv.conf", _MS_BIND)
 
     def say(self, hosts):
         """NAME stands for these from now on."""

@@ -17,6 +17,7 @@ import upgrading
 import watchdogs
 from every_type import contents
 from shards import address_of
+from test_durable_votes import ask
 
 EMBEDDED = os.environ.get("RAM_EMBEDDED", "build/release/tests/cluster/embedded_server")
 # Enough for a failover on a busy machine. It includes a client's retries at other nodes.
@@ -134,6 +135,22 @@ class Durable(MemoryOnly):
         for node in cluster:
             node.start()
         super().check_load(load, cluster)
+
+
+class Moved(upgrading.Case):
+    def test_each_node_crashes_and_returns_upgraded_at_a_new_address(self):
+        cluster = self.start_released(self.add_three(is_durable=True))
+        for turn, old in enumerate(cluster):
+            ask(old, "SAVE")
+            old.kill()
+            others = [node for node in cluster if node is not old]
+            ask(others[0], "SET", "key", turn)
+            cluster[turn] = new = self.nodes.add(
+                old.name, *nodes.free_ports(2), [node.peer for node in others],
+                ("--data-dir", self.nodes.directory / old.name))
+            self.start(new, nodes.BINARY)
+            self.assertEqual(ask(new, "GET", "key"), b"%d" % turn)
+            self.assertEqual(new.status()["disk_start"], "resumed")
 
 
 class Sharded(upgrading.Case):
