@@ -102,8 +102,8 @@
 %% a new node may serve, but cannot vote yet: see {@link await/1}.
 
 -type fencing_token() :: pos_integer().
-%% Each later holder of a lock has a higher one. After a restart of all nodes, that needs the
-%% setting `data_dir' or `revisions_from_clock'.
+%% Each later holder of a lock has a higher one. They start from the wall clock, so that also holds
+%% after a restart of all nodes.
 
 -define(NAMES, <<"ram.names">>).
 -define(LOCKS, <<"ram.locks">>).

@@ -62,14 +62,12 @@ tokens_from_the_clock_rise_across_a_restart(_) ->
         ok = ram:start(),
         ram:with_lock(lock, fun(Given) -> Given end)
     end,
-    ?assert(Token() < 100),
-    ok = application:set_env(ram, revisions_from_clock, true),
+    First = Token(),
+    ?assert(First > 1 bsl 32, First),
+    ?assert(Token() > First),
+    ok = application:set_env(ram, revisions_from_clock, false),
     try
-        First = Token(),
-        ?assert(First > 1 bsl 32, First),
-        Second = erlang:system_time(second),
-        eventually(fun() -> erlang:system_time(second) > Second end),
-        ?assert(Token() > First)
+        ?assert(Token() < 100)
     after
         application:unset_env(ram, revisions_from_clock)
     end.

@@ -250,6 +250,7 @@ the_guides_loop_recovers_a_standby(_) ->
     Standby = start_beside([Voter], standby, #{expect => 1}),
     await_members([Voter, Standby]),
     ok = call(Standby, ram, put, [key, value]),
+    #{revision := Revision} = status(Standby),
     start_recovery_loop(Standby),
     kill(Voter),
     eventually(fun() -> map_get(state, status(Standby)) =:= no_quorum end),
@@ -257,7 +258,7 @@ the_guides_loop_recovers_a_standby(_) ->
     Restarted = start_beside([Standby], voter, #{expect => 1}),
     ct:log("served ~b ms after the restart", [milliseconds(fun() -> await(Restarted) end)]),
     ?assertEqual(value, call(Restarted, ram, get, [key])),
-    ?assert(map_get(revision, status(Restarted)) >= 1 bsl 40).
+    ?assert(map_get(revision, status(Restarted)) - Revision >= 1 bsl 40).
 
 start_recovery_loop(Vm) ->
     load_elixir(Vm),

@@ -38,6 +38,7 @@ class LocalCluster {
       options.wait_for_join = true;
       options.leave_timeout = {};
       options.log_from = Severity::kError;
+      options.revisions_from_clock = false;  // each run of a test gets the same revisions
       if (configure) configure(i, options);
       if (!options.join.empty() || !options.wait_for_join || options.leave_timeout.count() != 0) {
         return Status::invalid(

@@ -208,9 +208,9 @@ struct NodeOptions {
   // With `data_dir`: after stop(), a voter keeps voting while the voters that are not stopping need
   // it for their quorum, up to leave_timeout. For nodes that a controller restarts.
   bool stay_while_needed = false;
-  // A new cluster starts its revisions from the wall clock, with 14 digits, instead of at 1. So
-  // fencing tokens keep rising when a whole memory-only cluster restarts. Set it on all nodes.
-  bool revisions_from_clock = false;
+  // When all nodes start or restart, revisions continue from the wall clock, with 14 digits. So
+  // fencing tokens keep rising even if data was lost. false: a new cluster starts at 1.
+  bool revisions_from_clock = true;
   // NAME:PORT, where the DNS name stands for all nodes, as that of a Kubernetes headless Service
   // does. While one of them is a member of a cluster, this node joins that cluster and does not
   // bootstrap another. Empty: only `join` is asked.

@@ -410,15 +410,42 @@ TEST(RevisionsFromClock, TokensRiseFromOneClusterToTheNext) {
   }
 }
 
-TEST(RevisionsFromClock, AClusterWithDataIsLeftAlone) {
+// Its cluster began at revision 1, as under 0.9.0.
+TEST(RevisionsFromClock, ARollingRestartMakesNoJump) {
   Script s(1, Script::durable());
   ASSERT_TRUE(s.found() && s.settle() && s.written(s.at(0), "key", "first"));
-  time_to_exit(s, {&s.at(0), &s.at(1), &s.at(2)});
   use_clock(s, /*from_clock=*/true, kStartMs);
-  s.start_all();
-  ASSERT_TRUE(s.settle() && s.written(s.at(0), "key", "second"));
-  EXPECT_EQ(revision_of_key(s.at(0)), 2U);
+  for (size_t i = 0; i < 6; ++i) {
+    time_to_exit(s, {&s.at(i % 3)});
+    s.at(i % 3).start();
+    ASSERT_TRUE(s.settle());
+    s.pass(100ms);
+  }
+  ASSERT_TRUE(s.written(s.at(0), "key", "second"));
+  EXPECT_EQ(revision_of_key(s.at(0)), 2U) << "the revisions have jumped";
   EXPECT_EQ(s.failure(), "");
+}
+
+// The disks might be older than the last token. The first leader dies at each step of its start.
+TEST(RevisionsFromClock, ARestartOfAllNodesContinuesFromTheClock) {
+  for (Duration lifetime{}; lifetime <= 300ms; lifetime += lifetime < 10ms ? 1ms : 29ms) {
+    Script s(1, Script::durable());
+    ASSERT_TRUE(s.found() && s.settle() && s.written(s.at(0), "key", "first"));
+    s.lose_power();
+    use_clock(s, /*from_clock=*/true, kStartMs);
+    s.start_all();
+    const auto leads = [&](size_t i) { return Script::leads(s.at(i)); };
+    ASSERT_TRUE(s.pass_until([&] { return leads(0) || leads(1) || leads(2); }));
+    Place& first = s.leader();
+    s.pass(lifetime);
+    first.crash();
+    Place& writer = s.other(0, {&first});
+    ASSERT_TRUE(s.pass_until([&] { return is_ok(writer) && (leads(0) || leads(1) || leads(2)); }));
+    ASSERT_TRUE(s.written(writer, "key", "second"));
+    EXPECT_GT(revision_of_key(writer), clock_floor(WallMs(kStartMs)))
+        << "a fencing token may repeat, if the leader dies after " << lifetime / 1ms << " ms";
+    EXPECT_EQ(s.failure(), "");
+  }
 }
 
 }  // namespace

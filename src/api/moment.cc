@@ -14,6 +14,7 @@
 #include "api/moment_access.h"
 #include "api/moment_inside.h"
 #include "api/server_port.h"
+#include "base/load_table.h"
 #include "base/random.h"
 #include "base/users_table.h"
 #include "machine/attempt.h"
@@ -336,6 +337,11 @@ std::optional<uint64_t> known_table_size(const Moment& moment, std::string_view 
   if (!reading.store().has_data()) return std::nullopt;
   const store::Table* const stored = reading.table(table);
   return stored == nullptr ? 0 : reading.size(*stored);
+}
+
+bool is_new_cluster(const Moment& moment) {
+  const store::Reading& reading = *MomentAccess::inside(moment).reading;
+  return reading.store().has_data() && !machine::has_writes_outside(reading, kBootstrapTable);
 }
 
 std::optional<std::string_view> sample_key(const Moment& moment, std::string_view table,

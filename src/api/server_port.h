@@ -137,6 +137,11 @@ RAM_EXPORT uint64_t scan_position(const Moment& moment, std::string_view key);
 // Requires: `moment` is no Attempt.
 RAM_EXPORT std::optional<uint64_t> known_table_size(const Moment& moment, std::string_view table);
 
+// Whether nothing was written up to `moment`, except to put keys into kBootstrapTable. The revision
+// does not show that, because it starts from the clock. Cost: a few microseconds if it is true.
+// Requires: `moment` is no Attempt.
+RAM_EXPORT bool is_new_cluster(const Moment& moment);
+
 // A shorter string is cheaper to copy than to share.
 inline constexpr size_t kSharedStringBytesMin = size_t{16} << 10;
 

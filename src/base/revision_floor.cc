@@ -39,7 +39,7 @@ std::string warning_of_falling_tokens(Revision revision, WallMs now) {
   std::array<char, 32> date{};
   (void)std::snprintf(date.data(), date.size(), "%d-%02u-%02u", static_cast<int>(day.year()),
                       static_cast<unsigned>(day.month()), static_cast<unsigned>(day.day()));
-  return "revisions are now ahead of --revisions-from-clock, so fencing tokens fall if all nodes "
+  return "revisions are now ahead of the clock, so fencing tokens fall if all nodes "
          "restart empty before " +
          std::string(date.data()) +
          "; after such a restart, reset the tokens that resources remember";

@@ -1,5 +1,5 @@
-// The revision above which a cluster continues after it is restored from a dump, or starts with
-// --revisions-from-clock, so that fencing tokens keep rising and no old revision matches a new key.
+// The revision above which a cluster continues after it is restored from a dump, or after all its
+// nodes have started, so that fencing tokens keep rising and no old revision matches a new key.
 //
 // Pure functions.
 #pragma once

@@ -87,6 +87,18 @@ Revision last_change(const store::Reading& reading, std::string_view table) {
   return mark_at(reading, digest_of(table, kTableSeed));
 }
 
+bool has_writes_outside(const store::Reading& reading, std::string_view table) {
+  const store::ChangeStamps& marks = reading.store().marks();
+  const auto is_set = [&](Revision mark) { return mark && mark <= reading.revision(); };
+  bool found = is_set(marks.all());
+  reading.tables([&](const store::Table& each) { found |= each.name() != table; });
+  const size_t own = digest_of(table, kTableSeed) % store::ChangeStamps::kCount;
+  for (size_t mark = 0; mark < store::ChangeStamps::kCount && !found; ++mark) {
+    found = mark != own && is_set(marks.own(mark));
+  }
+  return found;
+}
+
 Attempt::Attempt(const store::Reading& reading, const value::Now& now)
     : reading_(&reading),
       hash_seed_(reading.store().hash_seed()),

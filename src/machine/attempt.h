@@ -49,6 +49,9 @@ namespace ram::machine {
 // matches.
 Revision last_change(const store::Reading& reading, std::string_view table, std::string_view key);
 Revision last_change(const store::Reading& reading, std::string_view table);
+// Whether `reading` shows another table than `table`, or any removal. It can miss a removal if a
+// later revision than that of `reading` has overwritten its marks.
+bool has_writes_outside(const store::Reading& reading, std::string_view table);
 
 // How the attempt specified an expiry time that it set. The actual cluster time is fixed when the
 // log entry is applied, because the attempt's own time may be stale by then.

@@ -55,7 +55,7 @@ void NodeCore::follow_leadership(Instant now) {
   own_.doubt();
   own_reservations_.on_leader_change();
   snapshots_.report_transfers(now);
-  if (begins && node_.options().revisions_from_clock) raise_revision_to_clock(now);
+  if (begins) raise_revision_to_clock(now);
   // The time that the previous leader announced must reach the log of this term.
   if (begins) log_time(now, {});
   if (begins && !waits_for_disk()) log_adopted_options(now);

@@ -31,15 +31,24 @@ NodeId dead_incarnation(const LocalNode& node) {
   return described && described->client.empty() ? incarnation_of(*self) : NodeId();
 }
 
-bool has_unapplied_writes(const LocalNode& node) {
+// What the log has beyond the applied entries.
+struct Unapplied {
+  bool has_writes = false;
+  bool has_shard_self = false;
+};
+
+Unapplied survey_unapplied(const LocalNode& node) {
+  Unapplied found;
   const consensus::EntryLog& log = node.replica().log();
   for (LogIndex index = node.applied().next(); log.has(index); ++index) {
     if (log.at(index).kind != EntryKind::kRecord) continue;
-    const machine::RecordKind kind =
-        machine::RecordReader(log.at(index).payload.view()).header().kind;
-    if (kind == machine::RecordKind::kTransactions) return true;
+    const std::string_view record = log.at(index).payload.view();
+    const machine::RecordKind kind = machine::RecordReader(record).header().kind;
+    found.has_writes |= kind == machine::RecordKind::kTransactions;
+    found.has_shard_self |=
+        kind == machine::RecordKind::kSetShard && machine::decode_set_shard(record).self;
   }
-  return false;
+  return found;
 }
 
 }  // namespace
@@ -188,25 +197,43 @@ void NodeCore::submit_record(Instant now, SharedBytes& record) {
 void NodeCore::append_record(Instant now, SharedBytes& record) {
   RAM_CHECK(!membership_.is_handing_over());
   // A forwarded record can arrive between an election and the next pass.
-  if (node_.options().revisions_from_clock) [[unlikely]]
+  if (raised_in_ != node_.replica().term()) [[unlikely]]
     raise_revision_to_clock(now);
   machine::stamp_record(record, node_.clock().wall(), count_time());
   (void)node_.replica().submit(now, record);
 }
 
-// Each leader of a cluster that has logged no write begins with this record, because that of an
-// earlier leader may have been lost. Requires: this node leads, with --revisions-from-clock.
+// Logs the clock's revision floor before the first write of a new cluster, and of one whose nodes
+// have all restarted, perhaps from older volumes. Each leader decides that once, because the record
+// of an earlier leader may have been lost. Requires: this node leads.
 void NodeCore::raise_revision_to_clock(Instant now) {
   const Term term = node_.replica().term();
-  if (node_.machine().revision() || raised_in_ == term || node_.awaits_raise()) return;
-  raised_in_ = term;
-  if (has_unapplied_writes(node_)) return;
+  if (raised_in_ == term || node_.awaits_raise() || membership_.is_handing_over()) return;
+  const machine::Machine& machine = node_.machine();
   const WallMs wall = node_.clock().wall();
   SetShard change;
   change.revision_floor = Revision(clock_floor(wall));
+  if (!node_.options().revisions_from_clock || machine.revision() > change.revision_floor ||
+      (has_served_ && machine.revision())) {
+    raised_in_ = term;
+    return;
+  }
+  const Unapplied unapplied = survey_unapplied(node_);
+  // In a shard, the record must name the latest `self`. A restarted node sends no write before this
+  // one has applied that far.
+  if (unapplied.has_shard_self) return;
+  raised_in_ = term;
+  if (has_served_ && unapplied.has_writes) return;
+  if (machine.shards().self) {
+    // Any other state belongs to a split or a repair, which relies on the revision of `self`.
+    if (shard_log_.state() != ShardState::kServing) return;
+    change.expected = machine.shards().self_revision;
+    change.self = machine.shards().self;  // a record without it would change nothing
+  }
   SharedBytes record(machine::encode_set_shard(node_.id(), change));
   machine::stamp_record(record, wall, count_time());
   if (!node_.replica().submit(now, record)) raised_in_ = Term();
+  node_.wake();
 }
 
 }  // namespace ram::node

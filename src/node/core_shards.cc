@@ -48,7 +48,10 @@ void NodeCore::beat_shards(Instant now) {
 
 bool NodeCore::on_shard_record(LogIndex index, Term term, Revision before) {
   are_shards_due_ = true;
-  shard_log_.on_applied(index, term, node_.machine().revision() != before);
+  const uint64_t rise = node_.machine().revision() - before;
+  shard_log_.on_applied(index, term, rise != 0);
+  if (persistence_) persistence_->snapshots().skip_revisions(rise);
+  has_served_ = has_served_ || term == raised_in_;
   must_fork_ = shard_log_.state() == ShardState::kStopped &&
                shard_log_.table().self_revision > before && is_listed_founder(node_);
   return must_fork_ || stop_if_wrong_shard();
@@ -80,6 +83,7 @@ void NodeCore::on_shard_snapshot() {
 void NodeCore::turn_shards(Instant now) {
   if (membership_.spent()) return;
   if (std::exchange(must_fork_, false)) fork_child(now);
+  if (node_.leads()) raise_revision_to_clock(now);  // it may have waited for a record
   split_.turn(now);
   hints_.turn(now);
   are_shards_due_ = shard_log_.state() == ShardState::kWaiting || split_.next_deadline() != kNever;

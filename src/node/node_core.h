@@ -432,7 +432,9 @@ class NodeCore final : consensus::Transport,
   std::vector<std::pair<Sequence, value::Reply>> held_replies_;
   OwnReservations own_reservations_;
   Leadership leadership_;
-  Term raised_in_;  // the last term in which this node logged the clock's revision floor
+  Term raised_in_;  // the last term in which this node logged the revision floor, or needed none
+  // Since its start, this node has been part of a cluster that took writes, or was ready to.
+  bool has_served_ = false;
   Instant last_renewal_ = Instant::min();  // of any node's reservation, as far as is known here
   Instant records_in_transit_ = Instant::min();  // when the link to the leader last had a backlog
   WaitingReads reads_;

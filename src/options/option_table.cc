@@ -199,9 +199,9 @@ constexpr OptionRow kRows[] = {
      "cluster and does not bootstrap another",
      ""},
     {"revisions-from-clock", kCluster, &NodeOptions::revisions_from_clock, "",
-     "A new cluster starts its revisions from the wall clock, so\n"
-     "that fencing tokens keep rising when a whole memory-only\n"
-     "cluster restarts. Use it on all nodes",
+     "On by default: when all nodes start or restart, revisions\n"
+     "continue from the wall clock, so that fencing tokens keep\n"
+     "rising. With =false, a new cluster starts at 1",
      ""},
     {"non-voting", kCluster, &NodeOptions::non_voting, "",
      "Hold all data and serve clients, but never vote, lead or\n"

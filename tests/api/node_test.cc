@@ -151,7 +151,7 @@ TEST_F(NodeTest, SeveralThreadsWriteAndReadTheirOwn) {
 }
 
 TEST_F(NodeTest, StatusMembersDigestAndTablesSayWhatThereIs) {
-  (void)table_.put("a", "1");
+  const uint64_t revision = *table_.put("a", "1");
   const NodeStatus status = *node_.status();
   EXPECT_EQ(status.name, "n1");
   EXPECT_EQ(status.state, NodeState::kOk);
@@ -160,7 +160,7 @@ TEST_F(NodeTest, StatusMembersDigestAndTablesSayWhatThereIs) {
   EXPECT_EQ(status.cluster.size(), 32);
   EXPECT_EQ(status.members, 1);
   EXPECT_EQ(status.voters, 1);
-  EXPECT_EQ(status.revision, 1);
+  EXPECT_EQ(status.revision, revision);
   EXPECT_EQ(status.writes, 1);
   EXPECT_EQ(status.version, kVersion);
   EXPECT_GE(status.commit, status.applied);
@@ -172,7 +172,7 @@ TEST_F(NodeTest, StatusMembersDigestAndTablesSayWhatThereIs) {
   EXPECT_EQ(members[0].address, node_.address());
   EXPECT_TRUE(members[0].leader);
 
-  EXPECT_EQ(node_.digest()->revision, 1);
+  EXPECT_EQ(node_.digest()->revision, revision);
   EXPECT_FALSE(node_.digest()->digest.empty());
   const std::vector<TableInfo> tables = *node_.tables();
   ASSERT_EQ(tables.size(), 1);

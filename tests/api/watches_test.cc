@@ -101,7 +101,8 @@ TEST_F(WatchesOfNodes, APlaceThatIsNotSeenYetIsWaitedForAndNoneIsRefused) {
         cluster_[2].watch(heard.listener(), {.after = Place{.revision = revision}});
     EXPECT_TRUE(made.ok()) << made.status().message();
   }
-  const Result<Watch> none = cluster_[2].watch(heard.listener(), {.after = Place{1'000'000}});
+  const Place future{cluster_[2].moment().revision() + 1'000'000};
+  const Result<Watch> none = cluster_[2].watch(heard.listener(), {.after = future});
   EXPECT_EQ(none.status().code(), Code::kInvalid);
   EXPECT_THAT(none.status().message(), HasSubstr("read the data again"));
   // To recover, watch again from a current revision.

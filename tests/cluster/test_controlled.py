@@ -1,14 +1,16 @@
 """Nodes that a controller stops and starts: --stay-while-needed, a survivor with the last copy of
-the data, --check-before-bootstrap and --revisions-from-clock."""
+the data, --check-before-bootstrap, and revisions that continue from the clock."""
 
 import datetime
 import re
+import shutil
 import signal
 import time
 import unittest
 import unittest.mock
 
 import nodes
+import shards
 from test_durable_votes import ask, wait_status
 
 PATIENT = ("--leave-timeout", "3m")  # tidy: timing: as in the manifests for Kubernetes
@@ -193,7 +195,7 @@ class RevisionsFromClock(unittest.TestCase):
         return node.ask("RAM.CAS", "lock", "0", "holder", "EX", "30")
 
     def test_tokens_keep_rising_across_a_restart_of_all_nodes(self):
-        cluster = self.nodes.cluster(3, ("--revisions-from-clock",))
+        cluster = self.nodes.cluster(3)
         for i in range(100):
             ask(cluster[0], "SET", "key", str(i))
         before = self.take_lock(cluster[1])
@@ -211,7 +213,7 @@ class RevisionsFromClock(unittest.TestCase):
         self.assertIn(ahead.days, (254, 255, 256))
 
     def test_a_recovery_says_until_when_a_restart_lowers_the_tokens(self):
-        *lost, survivor = self.nodes.cluster(3, ("--revisions-from-clock",))
+        *lost, survivor = self.nodes.cluster(3)
         self.take_lock(survivor)
         for node in lost:
             node.kill()
@@ -220,11 +222,53 @@ class RevisionsFromClock(unittest.TestCase):
         self.assertEqual(code, 0, error)
         self.assert_warns_of_254_days(" ".join(text.split()))
 
-    def test_by_default_they_start_at_1(self):
-        self.assertEqual(self.nodes.cluster(1)[0].ask("RAM.CAS", "lock", "0", "holder"), 1)
+    def test_without_the_option_they_start_at_1(self):
+        node, = self.nodes.cluster(1, ("--revisions-from-clock=false",))
+        self.assertEqual(node.ask("RAM.CAS", "lock", "0", "holder"), 1)
+
+    def check_older_volumes(self, node, directory):
+        """The copy is older than a token, which must never be handed out again."""
+        copy = directory.with_name("copy")
+        ask(node, "SET", "key", "old")
+        node.kill(signal.SIGTERM)
+        shutil.copytree(directory, copy)
+        node.start().wait_ok()
+        for _ in range(10):
+            token = self.take_lock(node)
+        node.kill()
+        shutil.rmtree(directory)
+        copy.rename(directory)
+        self.assertEqual(ask(node.start().wait_ok(), "GET", "key"), b"old")
+        self.assertGreater(self.take_lock(node), token)
+        self.assertLess(int(node.info("persistence")["rdb_changes_since_last_save"]), 10)
+
+    def test_tokens_keep_rising_after_a_restored_volume(self):
+        directory = self.nodes.directory / "data"
+        self.check_older_volumes(*self.nodes.cluster(1, ("--data-dir", str(directory))), directory)
+
+    def test_tokens_keep_rising_after_a_restored_volume_of_a_shard(self):
+        deployment = self.enterContext(shards.Deployment(1, durable=True)).start("a")
+        self.check_older_volumes(*deployment["a"], deployment.directory / "a1")
+
+    def test_a_restore_waits_for_a_leader_that_has_no_dump(self):
+        old, = self.nodes.cluster(1)
+        old.ask("SET", "key", "value")
+        dump = self.nodes.directory / "dump"
+        self.assertEqual(nodes.run("dump", address_of(old), "--output", str(dump))[0], 0)
+        peers = nodes.free_ports(3)
+        leader, *others = (
+            self.nodes.add(f"new{peer}", *nodes.free_ports(1), peer,
+                           [f"127.0.0.1:{port}" for port in peers]) for peer in peers)
+        leader.start()
+        for node in others:
+            node.told("--avoid-leading", "--bootstrap-from", str(dump)).start()
+        others[0].wait_logged("is waiting for nodes that have no dump")
+        leader.kill()
+        leader.told("--bootstrap-from", str(dump)).start()
+        self.assertEqual(ask(others[0].wait_ok(), "GET", "key"), b"value")
 
     def test_a_dump_is_still_loaded(self):
-        node, = self.nodes.cluster(1, ("--revisions-from-clock",))
+        node, = self.nodes.cluster(1)
         token = self.take_lock(node)
         node.ask("SET", "key", "value")
         dump = self.nodes.directory / "dump"

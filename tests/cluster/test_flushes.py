@@ -73,9 +73,10 @@ class Log(unittest.TestCase):
         (node,) = self.bed.cluster(1)
         with node.connect() as client:
             client.call_all([("RAM.IN", "users", "SET", i, i) for i in range(50)])
+            last = node.status()["revision"]
             client.call_all([("SET", "key", "value"), ("FLUSHDB",)] * 500 + [("FLUSHALL",)])
         node.wait_logged(r"the table 'users' \(50 keys\)")
-        self.assertIn(" revision=52 ", flush_lines(node)[0])
+        self.assertIn(f" revision={last + 2} ", flush_lines(node)[0])
         self.assertEqual(len(flush_lines(node)), 21)
 
 
@@ -224,15 +225,17 @@ class Undo(unittest.TestCase):
     def test_a_save_erases_and_mistakes_are_explained(self):
         (node,) = self.durable(1)
         with node.connect() as client:
-            client.call_all([("SET", "key", "precious"), ("FLUSHALL",), ("SAVE",), ("SET", "a", 1)])
+            flush = client.call("RAM.CAS", "key", 0, "precious") + 1
+            client.call_all([("FLUSHALL",), ("SAVE",), ("SET", "a", 1)])
         node.kill()
-        for before, code, text in ((2, 1, "only from revision 2 on, so --before must be 3 or more"),
-                                   (5, 1, "ends with revision 3"), (0, 2, "is not a revision"),
-                                   ("1h", 2, "is not a revision"), ("", 2, "is not a revision")):
+        for before, code, text in (
+                (flush, 1, f"only from revision {flush} on, so --before must be {flush + 1} or"),
+                (flush + 3, 1, f"ends with revision {flush + 1}"), (0, 2, "is not a revision"),
+                ("1h", 2, "is not a revision"), ("", 2, "is not a revision")):
             said = self.dump("n1", "--before", before)
             self.assertEqual(said[0], code)
             self.assertIn(text, said[1])
-        self.assertEqual(self.dump("n1", "--before", 3)[0], 0)
+        self.assertEqual(self.dump("n1", "--before", flush + 1)[0], 0)
         self.assertNotIn(b"precious", b"".join(path.read_bytes()
                                                for path in (self.bed.directory / "n1").iterdir()))
         code, _, error = nodes.run("dump", "--before", "2")

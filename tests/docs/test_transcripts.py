@@ -22,8 +22,8 @@ import nodes  # noqa: E402  (found through the line above)
 from test_security import Authority  # noqa: E402
 
 PAGES = marks.ROOT / "docs/programming"
-# Watch positions and stream ids differ in each run.
-OPAQUE = re.compile(r"\d+@[0-9a-f]+|\d{13}-\d+")
+# Watch positions, stream ids and revisions differ in each run.
+OPAQUE = re.compile(r"\d+@[0-9a-f]+|\d{13}-\d+|\b\d{14}\b")
 
 
 def exchanges(page):

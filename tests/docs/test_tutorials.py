@@ -21,8 +21,8 @@ import nodes  # noqa: E402
 TUTORIALS = marks.ROOT / "docs/tutorials"
 ATTEMPTS = 4
 PROMPT = re.compile(r"(127\.0\.0\.1:\d+|iex\(\S+\)|\.\.\.\(\S+\))> (.*)")
-# What differs in each run: a watch's position, a pid and a reference.
-VARYING = re.compile(r"\d+@[0-9a-f]{1,8}|#(?:PID|Reference)<[\d.]+>")
+# What differs in each run: a watch's position, a revision, a pid and a reference.
+VARYING = re.compile(r"\d+@[0-9a-f]{1,8}|\b\d{14}\b|#(?:PID|Reference)<[\d.]+>")
 # A stalled machine can cause these. It cannot excuse any other reply.
 UNAVAILABLE = re.compile(r"CLUSTERDOWN|INDOUBT|LOADING|Server closed the connection"
                          r"|:timeout|:unavailable|no process|time out")

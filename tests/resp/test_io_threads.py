@@ -203,7 +203,7 @@ class Option(unittest.TestCase):
             self.assertEqual(code, 2, wrong)
             self.assertIn("io-threads", error)
         self.assertIn("leave the option out", nodes.run("serve", "--io-threads", "auto")[2])
-        self.assertIn("takes no value", nodes.run("serve", "--redis-cluster", "yes")[2])
+        self.assertIn("write a switch alone", nodes.run("serve", "--redis-cluster", "yes")[2])
 
 
 class Names(Threaded):

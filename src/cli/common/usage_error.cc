@@ -102,7 +102,7 @@ std::string explain_extra_word(const std::string& word, const CLI::App& app) {
     return what + "for a configuration file, write --config " + shell_word(word);
   }
   if (word == "yes" || word == "no" || word == "true" || word == "false") {
-    return what + "a switch takes no value: write it alone, or leave it out";
+    return what + "write a switch alone to turn it on, and as --SWITCH=false to turn it off";
   }
   if (word.find(':') == std::string::npos)
     return what + "put quotes around a value that has spaces";

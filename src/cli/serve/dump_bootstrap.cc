@@ -158,12 +158,16 @@ DumpBootstrap::Step DumpBootstrap::step() {
 
   std::string text;
   uint64_t revision = 0;
+  uint64_t latest = 0;
+  bool is_new = false;
   {
     const Moment now = node_.moment();
+    latest = now.revision();
+    is_new = is_new_cluster(now);
     if (const std::optional<Found> found = now.get(kBootstrapTable, kBootstrapKey)) {
       text = found->value;
       revision = found->revision;
-    } else if (now.revision() != 0) {
+    } else if (!is_new) {
       say(Severity::kInfo,
           takes_part_ ? "the cluster was bootstrapped from a dump; the log of the node that loaded "
                         "it says which"
@@ -173,7 +177,7 @@ DumpBootstrap::Step DumpBootstrap::step() {
     }
   }
   if (!std::exchange(takes_part_, true) && options_.file.time.empty()) check_file();
-  if (text.empty()) return say_dump({}, 0);
+  if (text.empty()) return say_dump({.writes = latest}, 0);
   std::optional<BootstrapState> state = decode_bootstrap_state(text);
   if (!state) {
     say(Severity::kError,
@@ -181,7 +185,12 @@ DumpBootstrap::Step DumpBootstrap::step() {
     return Step::kAgain;
   }
   (void)follow_floor();
+  // Unless a loader has verified that it was the only writer, the other writes are a client's.
+  const bool may_be_loading =
+      state->loader != 0 && (state->writes == 0 || state->writes == revision);
+  if (!is_new && !may_be_loading) return after(leave_as_it_is(revision));
   if (state->loader != 0) return take_over(std::move(*state), revision, *members);
+  state->writes = latest;
   if (!state->dumps.contains(self_)) return say_dump(std::move(*state), revision);
   return choose(std::move(*state), revision, *members);
 }
@@ -243,8 +252,6 @@ DumpBootstrap::Step DumpBootstrap::take_over(BootstrapState state, uint64_t revi
   const auto loads = std::ranges::find(members, state.loader, &Member::id);
   const bool is_there = loads != members.end() && loads->state != MemberState::kSilent;
   if (is_there && state.loader != self_) return Step::kAgain;
-  // It was not yet known that no other node had written. In that case nothing must be cleared.
-  if (state.writes != 0 && revision != state.writes) return after(leave_as_it_is(revision));
   if (options_.file.time < state.time && state.loader == self_) {
     // The other members do not take over while this one runs.
     options_.give_up("this node had not finished loading " + describe_dump(state.time) +
@@ -279,7 +286,8 @@ DumpBootstrap::Committed DumpBootstrap::write(BootstrapState state, uint64_t rev
   const Committed done = commit(edits, revision, &result);
   if (done != Committed::kDone) return done;
   written = result.revision;
-  return written == state.writes ? done : leave_as_it_is(written);
+  // The next step tells a client's write from a leader's revision floor.
+  return written == state.writes ? done : Committed::kChanged;
 }
 
 DumpBootstrap::Committed DumpBootstrap::leave_as_it_is(uint64_t revision) {

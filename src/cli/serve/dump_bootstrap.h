@@ -6,8 +6,8 @@
 // that key is unchanged. The last transaction deletes the key. Until then no node answers clients,
 // so no client sees a partial load.
 //
-// - Nothing is loaded into a cluster that a client has written to. The key's revision shows whether
-//   its writes were the only ones.
+// - Nothing is loaded into a cluster that a client has written to. A member checks that before it
+//   writes the key, and the key's revision shows whether anything came in between.
 // - If the loader dies, a member with an equally recent dump clears the data and starts over. A
 //   loader that was only partitioned finds the key changed, and its writes no longer apply.
 // - A loader that resumes from its disk finds its own id in the key, and starts over too.
@@ -36,8 +36,8 @@ namespace ram::cli {
 
 // The value of that key.
 struct BootstrapState {
-  // The number of writes to the key. It equals the cluster's revision if nothing else was written.
-  // 0: that has been verified already.
+  // The revision that this value gets if nothing was written since its writer found the cluster
+  // new. 0: that has been verified already.
   uint64_t writes = 0;
   uint64_t loader = 0;                    // the member that loads; 0: nobody yet
   std::string time;                       // of its dump
@@ -85,7 +85,7 @@ class DumpBootstrap {
   Committed restore_settings(const Definitions& settings, uint64_t revision);
   // Writes the key if its last change was at `revision`, or if it is absent and `revision` is 0.
   // Sets `written` to the new revision. kChanged: another member changed the key, or the cluster
-  // had other writes before.
+  // was no longer at the revision `state.writes`.
   Committed write(BootstrapState state, uint64_t revision, uint64_t& written);
   // Abandons the bootstrap, because the cluster has other writes, which must be kept.
   Committed leave_as_it_is(uint64_t revision);

@@ -160,8 +160,6 @@ Result<server::Plan> plan_of(ServeOptions options, const std::string& allocator)
   }
   ServerOptions for_server = static_cast<const ServerOptions&>(options);
   for_server.log_from = Severity::kDebug;  // the log itself knows from which level on
-  // A restore takes any other revision than 0 for an existing cluster, and has its own floor.
-  if (!options.found_from.empty()) for_server.revisions_from_clock = false;
   Result<server::Plan> plan = server::make_plan(std::move(for_server));
   if (!plan.ok()) return plan;
   resp::FrontOptions& limits = plan->front.limits;

@@ -41,6 +41,11 @@ class SnapshotSaver {
   void set_keeps_old_files(bool keeps) { keeps_old_files_ = keeps; }
   bool keeps_old_files() const { return keeps_old_files_; }
   void on_loaded(Revision revision);
+  // The revision has risen by `count` without a client's write, so those are no unsaved changes.
+  void skip_revisions(uint64_t count) {
+    revision_ = revision_ + count;
+    saved_revision_ = saved_revision_ + count;
+  }
   SnapshotSchedule& schedule() { return schedule_; }
   const SnapshotSchedule& schedule() const { return schedule_; }
   // The node is stopping. Damaged files get one more repair, without a pause.

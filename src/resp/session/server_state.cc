@@ -165,7 +165,11 @@ void ServerState::with_inbox_of(uint64_t id, FunctionRef<void(FrontInbox&)> post
 bool ServerState::look_up_serves() const {
   const Moment now = node_.moment();
   if (now.get(kBootstrapTable, kBootstrapKey)) return false;
-  if (now.revision() == 0) return !bootstraps_from_dump_;
+  if (now.revision() == new_at_.load(std::memory_order_relaxed)) return !bootstraps_from_dump_;
+  if (is_new_cluster(now)) {
+    new_at_.store(now.revision(), std::memory_order_relaxed);
+    return !bootstraps_from_dump_;
+  }
   is_bootstrapped_ = true;
   return true;
 }

@@ -136,6 +136,7 @@ class ServerState {
   const bool bootstraps_from_dump_;
   const uint64_t resident_at_start_;
   mutable std::atomic<bool> is_bootstrapped_ = false;  // serves() will always be true
+  mutable std::atomic<uint64_t> new_at_ = 0;  // a revision at which nothing was written yet
   std::atomic<size_t> monitor_count_ = 0;
   const std::shared_ptr<MemoryFigures> memory_;
   const std::shared_ptr<FrontGroup> fronts_ = std::make_shared<FrontGroup>();
