@@ -57,6 +57,7 @@ ram_test(NAME sim
           plays/visits_test.cc plays/slow_receivers_test.cc plays/flushes_test.cc
           plays/clones_test.cc plays/slow_members_test.cc
           plays/many_members_test.cc plays/two_histories_test.cc
+          plays/measured_outages_test.cc
   DEPENDS sim SLOW_IF_SANITIZED MORE)
 ram_test(NAME sim_fleet SOURCES fleet/costs_test.cc fleet/standbys_test.cc
   DEPENDS sim SLOW_IF_SANITIZED MORE)

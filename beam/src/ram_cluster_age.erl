@@ -5,8 +5,8 @@
 %% highest age that another member knows. The age belongs to the running node and not to a cluster
 %% id, so it outlasts a recovery.
 %%
-%% Cluster time cannot take its place: without TTLs it advances only with writes, and a new leader
-%% continues from the last write. It is a lower bound, which also survives a restart of all nodes.
+%% Cluster time cannot take its place: without TTLs, a node learns it only from writes. It is a
+%% lower bound, which also survives a restart of all nodes.
 -module(ram_cluster_age).
 
 -export([create_table/0, reset/0, note_serving/0, learn/2, age/0]).

@@ -180,7 +180,7 @@ struct NodeOptions {
   // the voters has one, acknowledged writes survive a power loss of all nodes. An empty `name` then
   // means the stored one. Empty: the node is memory-only.
   std::string data_dir;
-  // TTLs also count the time for which the whole cluster was down, by the wall clock.
+  // TTLs also count the time for which all nodes were down, by the wall clock, or suspended.
   bool count_downtime = false;
   // Called once, on the node's thread, if the node stops by itself; must not block. kUnavailable:
   // an I/O error in `data_dir`; kInvalid: its data or its cluster is of a newer version.

@@ -4,7 +4,7 @@
 //   offers.expire("spring", std::chrono::sys_days{2027y / 6 / 1});
 //
 // Times are rounded up to whole milliseconds, so no key expires early. Durations are measured in
-// cluster time, a clock that runs only while the cluster has a leader and that cannot be set. A
+// cluster time, a clock that cannot be set, and that stands still while all nodes are down. A
 // wall-clock time is converted to cluster time once, using the clock of the leader at that time.
 //
 // Until is a value type.

@@ -1,5 +1,6 @@
-// An outage counts towards TTLs only with --count-downtime. It also loses the time since the
-// leader's last stamp.
+// The time for which all nodes were down counts towards TTLs only with --count-downtime. Such an
+// outage also loses the time since the leader's last stamp. measured_outages_test.cc has the
+// others.
 
 #include <gtest/gtest.h>
 
@@ -73,8 +74,7 @@ class Downtime : public testing::Test {
   void partition_for(Duration outage) {
     s_->pass(1s);
     for (size_t i = 0; i < kNodes; ++i) s_->isolate(s_->at(i));
-    s_->pass(3s);
-    restart_after(outage);
+    s_->pass(outage);
     for (size_t i = 0; i < kNodes; ++i) s_->rejoin(s_->at(i));
   }
   // Each node has counted `outage` by the time that it gets a lease.
@@ -138,14 +138,14 @@ TEST_F(Downtime, IsCountedBeforeARestartedNodeServes) {
 }
 
 TEST_F(Downtime, IsCountedBeforeANodeServesThatKeptRunning) {
-  start(true);
-  partition_for(5min);
-  expect_counted_before_reads(5min);
+  start(false);
+  partition_for(61s);
+  expect_counted_before_reads(61s);
 }
 
 TEST_F(Downtime, ANodeThatMissesTheLeadersTimeServesNothing) {
-  start(true);
-  partition_for(5min);
+  start(false);
+  partition_for(61s);
   // The followers get the new leader's first entry, but neither its stamp nor its time.
   s_->lose([](size_t, size_t, const node::Frame& frame) {
     return std::holds_alternative<node::ClusterTime>(frame.message) || has_late_stamp(frame);
@@ -166,12 +166,27 @@ TEST_F(Downtime, ANodeThatMissesTheLeadersTimeServesNothing) {
   EXPECT_FALSE(write->value_or(Status()).ok());
 
   s_->lose(nullptr);
-  expect_counted_before_reads(5min);
+  expect_counted_before_reads(61s);
   EXPECT_TRUE(s_->pass_until([&] { return *read && (*read)->ok(); }));
 }
 
-TEST_F(Downtime, AnOrdinaryFailoverRefusesNoWrite) {
+TEST_F(Downtime, AFailoverToAClockThatIsAheadCountsNothing) {
   start(true);
+  Place& leader = s_->leader();
+  for (size_t i = 0; i < 2; ++i) {
+    Place& follower = s_->other(i, {&leader});
+    follower.crash();
+    follower.clock().shift_wall(2h / 1ms);
+    follower.start();
+    ASSERT_TRUE(s_->settle());
+  }
+  leader.crash();
+  s_->pass(2s);
+  EXPECT_TRUE(has("minute")) << "a live key has expired";
+}
+
+TEST_F(Downtime, AnOrdinaryFailoverRefusesNoWrite) {
+  start(false);
   s_->pass(15s);
   Place& follower = s_->other(0, {&s_->leader()});
   const Term term = Script::term(follower);
@@ -216,16 +231,18 @@ double seconds_counted(size_t nodes, bool counts, void (Place::*halt)(Duration),
 
 TEST(Freeze, IsCountedOnce) {
   for (const size_t nodes : {size_t{1}, kNodes}) {
-    EXPECT_NEAR(seconds_counted(nodes, true, &Place::pause, 15s), 15, 2)
+    for (const bool counts : {false, true}) {
+      EXPECT_NEAR(seconds_counted(nodes, counts, &Place::pause, 15s), 15, 0.2) << nodes;
+    }
+    EXPECT_NEAR(seconds_counted(nodes, true, &Place::suspend, 10min), 600, 0.2)
         << "it is not counted once";
-    EXPECT_NEAR(seconds_counted(nodes, true, &Place::suspend, 10min), 600, 2) << nodes;
   }
 }
 
-TEST(Freeze, IsNotCountedIfItIsShortOrWithoutTheOption) {
+TEST(Freeze, ASuspendIsNotCountedIfItIsShortOrWithoutTheOption) {
   for (const size_t nodes : {size_t{1}, kNodes}) {
-    EXPECT_NEAR(seconds_counted(nodes, true, &Place::pause, 6s), 0, 2) << nodes;
-    EXPECT_NEAR(seconds_counted(nodes, false, &Place::pause, 15s), 0, 2)
+    EXPECT_NEAR(seconds_counted(nodes, true, &Place::suspend, 6s), 0, 0.2) << nodes;
+    EXPECT_NEAR(seconds_counted(nodes, false, &Place::suspend, 15s), 0, 0.2)
         << "it counts without the option";
   }
 }

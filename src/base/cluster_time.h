@@ -1,7 +1,7 @@
-// Cluster time: the milliseconds for which the cluster has had a leader, as its leaders count them.
+// Cluster time: the milliseconds since the bootstrap, as the cluster's leaders have measured them.
 //
-// It stops while there is no leader, and never goes back. Expiry uses this time, so neither setting
-// a wall clock nor another machine's clock can make a key expire early.
+// It omits what they could not measure, such as the time for which all nodes were down. Expiry uses
+// this time, so no setting of a wall clock can make a key expire early.
 #pragma once
 
 #include <cstdint>

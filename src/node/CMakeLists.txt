@@ -4,7 +4,7 @@ ram_layer(NAME node
           core_reservations.cc core_room.cc core_time.cc local_node.cc node_core.cc outbox.cc
           blocking/waiters.cc blocking/waiters_writes.cc
           ephemeral/ephemeral_keys.cc ephemeral/loss_watch.cc ephemeral/sweep.cc
-          expiry/expiry.cc expiry/overdue_keys.cc
+          expiry/cluster_clock.cc expiry/expiry.cc expiry/overdue_keys.cc
           listeners/listeners.cc listeners/paged_history.cc listeners/subscriber_counts.cc
           listeners/delta_history.cc
           membership/admin_requests.cc membership/administration.cc membership/admission.cc

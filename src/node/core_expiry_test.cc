@@ -55,8 +55,7 @@ TEST_F(Endings, ANewLeaderResumesFromTheOldOne) {
   const size_t one = (dead + 1) % 3;
   ASSERT_TRUE(village.until([&] { return ending(one) == 0; }));
   EXPECT_GE(village.now() - begun, 2'000ms);
-  // Cluster time omits the time since the last heartbeat, and the election.
-  EXPECT_LE(village.now() - begun, 2'600ms);
+  EXPECT_LE(village.now() - begun, 2'050ms);
 }
 
 TEST_F(Endings, LeadersThatFollowEachOtherAtOnceLoseNoTime) {
@@ -113,10 +112,9 @@ TEST_F(Endings, RemovalsKeepUpWithWrites) {
 TEST_F(Endings, ReadersCheckATtlOnceItsWriteIsAcknowledged) {
   const size_t at = follower();
   std::optional<bool> is_checked;
-  village.core(at).submit(village.now(), Transaction().put_for("k", "v", 5).bytes(),
-                          village.now() + 2s, [&](const Status&, const value::Reply*) {
-                            is_checked = village.slot(at).is_expiry_near();
-                          });
+  village.core(at).submit(
+      village.now(), Transaction().put_for("k", "v", 5).bytes(), village.now() + 2s,
+      [&](const Status&, const value::Reply*) { is_checked = village.slot(at).is_expiry_near(); });
   ASSERT_TRUE(village.until([&] { return is_checked.has_value(); }));
   EXPECT_TRUE(*is_checked);
 }

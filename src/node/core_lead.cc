@@ -56,7 +56,7 @@ void NodeCore::follow_leadership(Instant now) {
   own_reservations_.on_leader_change();
   snapshots_.report_transfers(now);
   if (begins) raise_revision_to_clock(now);
-  // The time that the previous leader announced must reach the log of this term.
+  // The time that this node has measured must reach the log, and through it the members.
   if (begins) log_time(now, {});
   if (begins && !waits_for_disk()) log_adopted_options(now);
 }
@@ -72,6 +72,7 @@ void NodeCore::heartbeat(Instant now) {
     beat_as_leader(now);
   } else {
     level_.watch_level(now);  // the leader does this after its membership changes
+    if (cluster_clock_.has_led_in(node_.replica().term())) tell_time();
   }
 }
 
@@ -88,6 +89,8 @@ void NodeCore::beat_as_any_node(Instant now) {
 void NodeCore::beat_as_replica(Instant now) {
   if (!node_.slot().has_data()) beat_without_data(now);
   node_.slot().current().seal_if_idle();
+  // Over a long time, a slewed clock would look like a suspend.
+  if (node_.options().count_downtime) (void)read_raw_clock();
   incarnations_.check_own(now);
   ephemeral_.beat();
   watch_use(now);

@@ -34,7 +34,7 @@ void NodeCore::become_member(const machine::Parameters& parameters) {
   snapshots_.enter();
   failover_.restart();
   floor_ = {};
-  cluster_clock_ = {};  // terms of another log mean nothing here
+  cluster_clock_.enter(read_raw_clock());
   ephemeral_.enter(ephemeral_rules());
   node_.slot().run_time_by(node_.clock(), node_.timeouts().time_extrapolation);
   listeners_.enter(node_.cluster(), node_.machine().revision());
@@ -107,6 +107,7 @@ void NodeCore::install_snapshot(Instant now) {
     ephemeral_.losses().on_snapshot(node_.slot(), revision_before);
     silence_marks_.on_snapshot(node_.incarnation(), now);
     failover_.restart();
+    cluster_clock_.on_stamps(read_raw_clock());
   }
   // Without a leader, entries beyond the token can have later terms: SnapshotTransfer::freeze().
   node_.set_applied(node_.machine().applied(), token.term);
@@ -186,7 +187,10 @@ void NodeCore::found_anew(Instant now, bool has_every_write) {
   alone.servers.push_back({node_.id(), membership_.description(), consensus::Role::kVoter});
   outbox_.discard();
   remains_.add(node_.replica().take_log());
+  const ClusterClock measured = cluster_clock_;  // TTLs count the outage
   become_member(node_.machine().parameters());
+  cluster_clock_ = measured;
+  cluster_clock_.forget_terms_after(term);
   node_.leader_watch().restart(now);
   node_.replica().resume(now, {last, term, alone, last});
   memory_.look(alone, node_.slot().current(), node_.log());

@@ -11,8 +11,7 @@ bool NodeCore::refuses_or_holds_writes() const {
   return membership_.departure().closed() || membership_.is_handing_over() ||
          !disk_reports_.write_refusal().ok() || waits_for_disk() ||
          own_reservations_.pauses_writes() || leadership_.grants.since() != kNever ||
-         node_.replica().installing() || node_.machine().is_stopped() ||
-         (node_.options().count_downtime && is_ending_outage());
+         node_.replica().installing() || node_.machine().is_stopped() || is_ending_outage();
 }
 
 bool NodeCore::keeps_no_ops(const MemoryGate& gate, size_t window) {

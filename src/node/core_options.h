@@ -112,7 +112,7 @@ struct CoreOptions {
   std::string (*hash_token)(std::string_view token) = nullptr;
   // Null: memory-only. It outlives the core, and a turn() follows each of its finished jobs.
   disk::Directory* disk = nullptr;
-  bool count_downtime = false;  // cluster time includes outages, by the wall clock
+  bool count_downtime = false;  // cluster time includes suspends, and downtime by the wall clock
   std::string shard = {};
   // Peer addresses of the shard that this node copies. Its DNS names are in `names`, too.
   std::vector<std::string> split_from = {};

@@ -141,7 +141,6 @@ void NodeCore::propose_phase(Instant now) {
   flush_log(now);  // one flush and one sync serve all entries of this pass
   // After the appends of this pass, because a transfer needs a successor with the whole log.
   membership_.turn_hand_over(now, [&](SharedBytes& record) { submit_record(now, record); });
-  if (node_.options().count_downtime && is_telling_downtime()) tell_time();
 }
 
 // 4. Advances the stable index, and applies the entries up to it. That completes their writes.

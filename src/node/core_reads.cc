@@ -40,6 +40,7 @@ void NodeCore::wait_applied(Instant now, LogIndex index, Instant deadline, Fence
 // The log's entries from `from` on are new.
 void NodeCore::on_log_changed(LogIndex from) {
   failover_.on_log_changed(from);
+  note_stamps(from);
   if (from <= touched_.last()) {
     forget_above(from.previous());
     own_.doubt();  // ours may have been among what was there
@@ -63,7 +64,7 @@ void NodeCore::turn_fences(Instant now) {
   if (node_.freshness().is_barrier_due(now)) add_idle_barrier(now);
   send_questions(now);
   if (node_.leads() && node_.replica().barrier_committed()) answer_questions(now);
-  if (node_.options().count_downtime && may_have_missed_downtime()) return;
+  if (may_have_missed_downtime()) return;
   asker.on_applied(node_.applied());
 }
 

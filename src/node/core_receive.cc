@@ -236,7 +236,7 @@ void NodeCore::hear_leader(Instant now, NodeId from, Term term, const LeaderNews
   if (term < node_.replica().term()) return;
   floor_.hear(news.floor);
   has_served_ = has_served_ || node_.may_serve();
-  if (node_.options().count_downtime && may_have_missed_downtime()) {
+  if (may_have_missed_downtime()) {
     node_.leases().on_leader_news(now, term, {news.sent, news.round, news.stable, std::nullopt});
     return;
   }

@@ -26,84 +26,101 @@ ElapsedMs NodeCore::stamp_in_log() const {
   return stamp;
 }
 
-// Returns the current cluster time. Requires: this node leads.
+// The reading of the clock that cluster time is measured by.
+Duration NodeCore::read_raw_clock() {
+  const Clock& clock = node_.clock();
+  if (!node_.options().count_downtime) return clock.raw();
+  const Instant before = clock.now();
+  const Duration raw = clock.raw();
+  const Duration slept = suspends_.look(before, raw, clock.now());
+  if (slept > Duration::zero() && node_.slot().current().has_deadlines()) {
+    node_.log().info("this node did not run for " +
+                     std::to_string(slept / std::chrono::seconds(1)) +
+                     " s; TTLs count that time, because of --count-downtime");
+  }
+  return raw + suspends_.total();
+}
+
+// Returns the current cluster time. Requires: this node leads, or has led in the current term.
 ElapsedMs NodeCore::count_time() {
-  const Duration raw = node_.clock().raw();
-  if (const Term term = node_.replica().term(); !cluster_clock_.leads_in(term)) {
+  const Duration raw = read_raw_clock();
+  if (const Term term = node_.replica().term(); !cluster_clock_.has_led_in(term)) {
     const Term last = node_.replica().term_at(node_.replica().barrier().previous());
     const ElapsedMs stamped = stamp_in_log();
+    const ElapsedMs by_wall{static_cast<int64_t>(stamped) + count_downtime().count()};
     // TimeEstimate starts at 0 and ignores an unchanged time, so readers would not count on from 0.
-    cluster_clock_.lead(term, last, std::max(stamped, ElapsedMs(1)), raw);
-    if (const milliseconds gap = count_downtime(); gap.count() > 0) {
-      const auto counted = static_cast<int64_t>(stamped) + gap.count();
-      cluster_clock_.lead(term, last, ElapsedMs(counted), raw);
-    }
+    cluster_clock_.lead(
+        term, std::max({cluster_clock_.measure(last, stamped, raw), by_wall, ElapsedMs(1)}), raw);
+    publish_time();
   }
-  if (node_.options().count_downtime) count_freeze(raw);
-  return cluster_clock_.now(raw, node_.timeouts().silence);
+  return cluster_clock_.now(raw);
 }
 
-// A leader that was frozen or suspended may continue in its term. It does not ask the wall clock,
-// since a step of that clock must expire nothing.
-void NodeCore::count_freeze(Duration raw) {
-  const Duration gap = cluster_clock_.count_freeze(raw, node_.clock().now());
-  if (gap == Duration::zero()) return;
-  // The freeze may have begun after `raw` was read, and the next reading must not count it again.
-  (void)cluster_clock_.now(node_.clock().raw(), /*absence=*/Duration::zero());
-  if (!node_.slot().current().has_deadlines()) return;
-  node_.log().info("this node did not run for " + std::to_string(gap / std::chrono::seconds(1)) +
-                   " s; TTLs count that time, because of --count-downtime");
-}
-
-// How far a new leader moves cluster time past the log's last stamp.
+// How far a new leader moves cluster time past the log's last stamp, by its wall clock. That clock
+// may be wrong, so a node that has been able to measure the time does not ask it.
 milliseconds NodeCore::count_downtime() {
+  if (cluster_clock_.has_heard() || !may_have_ttls()) return {};
   machine::WallStamps stamps = node_.machine().stamps();
-  // A restarted node may not have applied the writes that set TTLs.
-  bool may_have_ttls = node_.slot().current().has_deadlines();
   const consensus::EntryLog& log = node_.replica().log();
   for (LogIndex index = node_.applied().next(); index <= log.last(); ++index) {
     if (log.at(index).kind != EntryKind::kRecord) continue;
     stamps.add(machine::RecordReader(log.at(index).payload.view()).header().time);
-    may_have_ttls = true;
   }
   const WallMs stamp = stamps.last_write(node_.clock().wall());
-  if (!may_have_ttls || stamp <= WallMs(0)) return {};
   const milliseconds gap(static_cast<int64_t>(node_.clock().wall()) - static_cast<int64_t>(stamp));
+  if (stamp <= WallMs(0) || gap <= kDowntimeMin) return {};
   const bool counts = node_.options().count_downtime;
-  // Without --count-downtime, timestamps may be rare. Time that a leader has announced since the
-  // last one was not an outage.
-  const milliseconds announced(static_cast<int64_t>(time_known()) -
-                               static_cast<int64_t>(node_.machine().elapsed()));
-  if ((counts ? gap : gap - announced) <= ClusterClock::kDowntimeMin) return {};
   node_.log().info("the last write was " + std::to_string(gap / std::chrono::seconds(1)) +
                    " s ago by this node's wall clock; " +
                    (counts ? "TTLs count that time, because of --count-downtime"
-                           : "TTLs do not count an outage without --count-downtime"));
+                           : "without --count-downtime, TTLs omit the time before its start"));
   return counts ? gap : milliseconds();
 }
 
-// Members need a new leader's time for their first lease or read barrier, which can come before its
-// stamp is applied. Requires: --count-downtime, as do the next two.
-bool NodeCore::is_telling_downtime() const {
-  return node_.leads() && node_.applied_term() != node_.replica().term();
+// The log's entries from `from` on are new. A stamp also announces the time of its leader, and
+// members need that before they have applied it.
+void NodeCore::note_stamps(LogIndex from) {
+  const consensus::EntryLog& log = node_.replica().log();
+  for (LogIndex index = log.last(); index >= from && log.has(index); index = index.previous()) {
+    const consensus::LogEntry& entry = log.at(index);
+    if (entry.kind != EntryKind::kRecord) continue;
+    const Duration raw = read_raw_clock();
+    cluster_clock_.on_stamps(raw);
+    if (entry.term <= cluster_clock_.told_in()) return;
+    const ElapsedMs stamp = machine::RecordReader(entry.payload.view()).header().elapsed;
+    cluster_clock_.hear(entry.term, stamp, raw);
+    return publish_time();
+  }
+}
+
+// A lease or a write may arrive before the next pass.
+void NodeCore::publish_time() {
+  node_.slot().set_time(time_known());
+  node_.slot().check_expiry();
+}
+
+// Counts the records that are not yet applied, too.
+bool NodeCore::may_have_ttls() const {
+  if (node_.slot().current().has_deadlines()) return true;
+  const consensus::EntryLog& log = node_.replica().log();
+  for (LogIndex index = node_.applied().next(); log.has(index); ++index) {
+    if (log.at(index).kind == EntryKind::kRecord) return true;
+  }
+  return false;
 }
 
 // While this holds, the node cannot tell which keys are overdue, and serves no reads. It ends with
-// a heartbeat, also if the leader lacks the option or cannot write its stamp.
+// the leader's first stamp, or with a heartbeat if that leader cannot write one.
 bool NodeCore::may_have_missed_downtime() const {
-  const Term term = node_.replica().term();
-  if (cluster_clock_.told_in() >= term) return false;
-  return node_.applied_term() < term || node_.slot().current().has_deadlines();
+  return cluster_clock_.told_in() < node_.replica().term() && may_have_ttls();
 }
 
-// Whether an outage has just ended, so that a write could renew a key that expired during it. The
-// wall clock distinguishes that from an ordinary failover, in which no write may be refused.
+// Whether an outage has just ended, so that a write could renew a key that expired during it. An
+// ordinary failover is shorter, and must refuse no write.
 bool NodeCore::is_ending_outage() const {
   if (!may_have_missed_downtime() || !node_.slot().current().has_deadlines()) return false;
-  const WallMs wall = node_.clock().wall();
-  const WallMs stamp = node_.machine().stamps().last_write(wall);
-  return milliseconds(static_cast<int64_t>(wall) - static_cast<int64_t>(stamp)) >
-         ClusterClock::kDowntimeMin;
+  return cluster_clock_.silence(node_.clock().raw() + suspends_.total()) >
+         std::max<Duration>(kDowntimeMin, node_.timeouts().no_quorum);
 }
 
 // The cluster time that replies use. At a follower, it is as old as the leader's last announcement.
@@ -111,15 +128,16 @@ ElapsedMs NodeCore::time_known() const {
   return std::max(node_.machine().elapsed(), cluster_clock_.told());
 }
 
-// Announces cluster time with each heartbeat, so that the next leader continues from it.
-// Requires: this node leads.
+// Announces cluster time with each heartbeat, so that the next leader continues from it. A leader
+// that has lost its quorum goes on until the next term: the other voters may be down or frozen, and
+// unable to measure the outage. Requires: as count_time().
 void NodeCore::tell_time() {
-  const bool tells_downtime = node_.options().count_downtime && is_telling_downtime();
-  if (!node_.slot().current().has_deadlines() && !tells_downtime) return;
+  if (!node_.slot().current().has_deadlines()) return;
   const ClusterTime told{node_.replica().term(), count_time()};
-  cluster_clock_.hear(told.term, told.time);
+  if (node_.leads()) cluster_clock_.hear(told.term, told.time, read_raw_clock());
   for (const consensus::Server& server : node_.replica().latest().servers) {
-    if (server.id != node_.id()) node_.peers().post_to(server.id, told);
+    const bool needs_it = node_.leads() || server.role == consensus::Role::kVoter;
+    if (server.id != node_.id() && needs_it) node_.peers().post_to(server.id, told);
   }
 }
 
@@ -128,8 +146,7 @@ void NodeCore::tell_time() {
 // Requires: this node leads.
 void NodeCore::log_time(Instant now, milliseconds lag_max) {
   // A new leader stamps the downtime for keys that it has not yet applied, too.
-  const bool stamps_downtime = node_.options().count_downtime && lag_max.count() == 0;
-  if (!node_.slot().current().has_deadlines() && !stamps_downtime) return;
+  if (!(lag_max.count() == 0 ? may_have_ttls() : node_.slot().current().has_deadlines())) return;
   if (membership_.is_handing_over()) return;
   const int64_t lag = static_cast<int64_t>(count_time()) - static_cast<int64_t>(stamp_in_log());
   if (lag <= lag_max.count()) return;
@@ -172,13 +189,13 @@ void NodeCore::remove_due(Instant now, const OwnRecords::Send& carry) {
 
 void NodeCore::on_message(Instant, const Peer& from, const Heading& heading,
                           const ClusterTime& told) {
-  if (!node_.accepts(heading) || from.id != node_.leader() || told.term != node_.replica().term())
-    return;
-  cluster_clock_.hear(told.term, told.time);
-  if (!node_.options().count_downtime) return;
-  // A lease or a write may arrive before the next pass.
-  node_.slot().set_time(time_known());
-  node_.slot().check_expiry();
+  // Only the node that has led in a term announces a time for it.
+  const bool is_accepted = node_.has_replica() && node_.leader()
+                               ? node_.accepts(heading) && from.id == node_.leader()
+                               : node_.accepts_from_member(from, heading);
+  if (!is_accepted || told.term != node_.replica().term()) return;
+  cluster_clock_.hear(told.term, told.time, read_raw_clock());
+  publish_time();
 }
 
 }  // namespace ram::node

@@ -168,7 +168,7 @@ void NodeCore::submit(Instant now, const std::shared_ptr<WriteGroup>& group, InR
   if (membership_.departure().closed()) {
     return group->fail_all(Status::unavailable("this node is leaving the cluster; not applied"));
   }
-  if (node_.options().count_downtime && is_ending_outage()) return group->fail_all(no_majority());
+  if (is_ending_outage()) return group->fail_all(no_majority());
   node_.wake();
   next_call_deadline_ = std::min(next_call_deadline_, group->deadline);
   const bool is_reserved = own_reservations_.is_running(in.id);

@@ -341,10 +341,12 @@ class NodeCore final : consensus::Transport,
 
   // ---- cluster time and expiry (core_time.cc) ----
   ElapsedMs stamp_in_log() const;
+  Duration read_raw_clock();
   ElapsedMs count_time();
   std::chrono::milliseconds count_downtime();
-  void count_freeze(Duration raw);
-  bool is_telling_downtime() const;
+  void note_stamps(LogIndex from);
+  void publish_time();
+  bool may_have_ttls() const;
   bool may_have_missed_downtime() const;
   bool is_ending_outage() const;
   ElapsedMs time_known() const;
@@ -444,6 +446,7 @@ class NodeCore final : consensus::Transport,
 
   // Expiry, ephemeral keys, pub/sub and watches.
   ClusterClock cluster_clock_;
+  Suspends suspends_;
   Expiry expiry_;
   SilenceMarks silence_marks_;
   Failover failover_{node_, silence_marks_};

@@ -2,8 +2,8 @@
 // by the local clock.
 //
 // The estimate is behind the leader by the network delay. It never runs further than a short window
-// past the last known value, because cluster time stands still while there is no leader. It is used
-// for replies, and to decide when to ask for a key's removal. It never decides that a key is
+// past the last known value, because the next leader may not have measured all that time. It is
+// used for replies, and to decide when to ask for a key's removal. It never decides that a key is
 // absent.
 //
 // One writer, the loop thread. Any thread may read.

@@ -4,6 +4,7 @@ import os
 import random
 import signal
 import sys
+import time
 import unittest
 
 import clients
@@ -60,6 +61,22 @@ class Heals(Case):
             self.assertIn(victim.status()["revision"] - before, range(JUMP // 2))
         load.wait_for_more(200)
         self.stop_and_check(load, pair, self.nodes.directory, Figures("pair"))
+
+    def test_ttls_count_the_outage(self):
+        pair = self.pair("leader")
+        for role in ("leader", "follower"):
+            victim, survivor = with_role(pair, role)
+            began = time.monotonic()
+            survivor.ask("SET", "session", 1, "EX", 600)
+            was_set = time.monotonic()
+            victim.kill()
+            nodes.wait_until(lambda: survivor.status()["state"] == "no-quorum", "it has no quorum")
+            victim.start()
+            wait_voters(pair)
+            least = time.monotonic() - was_set
+            counted = 600 - survivor.ask("PTTL", "session") / 1000
+            self.assertLess(counted, time.monotonic() - began + 0.01, "it will expire early")
+            self.assertGreater(counted, least - 0.6, "the outage took at least 0.9 s")
 
     def test_a_clean_restart_gives_the_vote_back(self):
         pair = self.pair("leader")

@@ -33,7 +33,7 @@ inline bool is_any_stopping(const LocalNode& node, const Departure& departure, I
 }
 
 // The interval at a leader. It is shortest while a member stops, because that may end the quorum,
-// and with --count-downtime, which tells an outage from a failover by the age of the last stamp.
+// and with --count-downtime, which takes the age of the last stamp for the length of an outage.
 inline std::chrono::milliseconds stamp_interval(const LocalNode& node, const Departure& departure,
                                                 Instant now) {
   if (is_any_stopping(node, departure, now) || node.options().count_downtime) {

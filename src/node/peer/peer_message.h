@@ -330,7 +330,7 @@ struct StateComing {
   Nonce transfer;
 };
 
-// From the leader, with heartbeats: cluster time, by its count.
+// From the leader of `term`, with heartbeats, also after it has lost its quorum: its cluster time.
 struct ClusterTime {
   static constexpr uint8_t kKind = 27;
   Term term;

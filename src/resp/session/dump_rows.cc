@@ -13,7 +13,7 @@ namespace ram::resp {
 namespace {
 
 // How far cluster time may fall behind the wall clock before a deadline is counted anew. It stands
-// still while there is no leader.
+// still while all nodes are down.
 constexpr int64_t kStoodStillMs = 1'000;
 
 }  // namespace
