@@ -29,6 +29,14 @@ TEST(Starts, ALoneNodeServesWhenItsStartReturns) {
   EXPECT_TRUE((*node)->table("t").put("color", "green").ok());
 }
 
+TEST(Starts, RevisionsKeepRisingWhenAllNodesRestartEmpty) {
+  TestCluster cluster(1, stop_without_leaving);
+  const uint64_t before = *cluster[0].table("t").put("color", "green");
+  cluster.kill(0);
+  cluster.restart(0);
+  EXPECT_GT(*cluster[0].table("t").put("color", "blue"), before);
+}
+
 TEST(Starts, APairSurvivesTheCrashOfEitherVoter) {
   TestCluster pair(2, stop_without_leaving);
   for (const bool kills_leader : {true, false}) {
