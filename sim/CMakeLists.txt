@@ -32,6 +32,8 @@ ram_layer(NAME sim
           small/pair_checker.cc small/procedures.cc small/setup.cc small/site.cc
           small/small_run.cc small/stop_checker.cc small/supervisor.cc small/troubles.cc
           small/wait_checker.cc
+          copies/copies_run.cc copies/copy_checker.cc copies/generator.cc
+          copies/generator_copies.cc copies/history_checker.cc copies/links.cc copies/site.cc
   DEPENDS node disk consensus machine store changes channels owners base)
 # mutate.py changes this file. Outside the batches, it leaves them to the compiler cache.
 target_sources(ram_sim PRIVATE mistakes.cc)

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "sim/copies/copies_run.h"
 #include "sim/fleet/fleet_run.h"
 #include "sim/mutants/injected.h"
 #include "sim/raise/raise_run.h"
@@ -23,7 +24,7 @@ constexpr const char* kHelp =
                [--collections] [--delay-stable] [--disks] [--shards] [--twice]
                [--single-tries] [--operator] [--small-rooms] [--visits]
                [--distant] [--controller] [--wrong-secret] [--fleet]
-               [--frozen-clocks] [--machines] [--raise] [--small]
+               [--frozen-clocks] [--machines] [--raise] [--small] [--copies]
                [--no-trace | --frames]
            replays one run, with its trace; --frames: with every frame, too
        ram-sim --from S --count N [--nodes N] [--seconds T] [--mistake NAME]
@@ -31,7 +32,7 @@ constexpr const char* kHelp =
                [--single-tries] [--operator] [--jobs J] [--budget SECONDS]
                [--small-rooms] [--visits] [--distant] [--controller]
                [--wrong-secret] [--fleet] [--frozen-clocks] [--raise]
-               [--machines] [--small] [--stop-at-first]
+               [--machines] [--small] [--copies] [--stop-at-first]
            makes many runs, and prints the line that replays each that fails
        ram-sim --replay-file FILE [--jobs J]
            makes the runs that the lines of FILE name
@@ -59,6 +60,9 @@ constexpr const char* kHelp =
                   beside crashes, freezes, partitions and namesakes; no operator
                   helps. 40 runs or more fail if they lack a heal, a blocked
                   bootstrap, a shrink, or a last copy that waited
+  --copies        copies and rolls back the directories of 1 to 5 durable voters, and
+                  starts them with any address, list and resolver, beside honest
+                  restarts. 100 runs or more fail if they lack one kind of these
   --raise         starts the nodes from data directories of level 3 or 4, which
                   must rise to level 5; some members are dead or run an old release
   --small-rooms   gives nodes unequal rooms, in which most must drop their data to
@@ -163,6 +167,10 @@ std::string parse(const std::vector<std::string>& words, Arguments& arguments) {
       options.small = true;
       continue;
     }
+    if (flag == "--copies") {
+      options.copies = true;
+      continue;
+    }
     if (flag == "--raise") {
       options.raise = true;
       continue;
@@ -230,6 +238,7 @@ std::string parse(const std::vector<std::string>& words, Arguments& arguments) {
       return flag + " is unknown";
     }
   }
+  if (options.copies) return copies::check_options(options);
   if (options.small) return small::check_options(options);
   if (options.machines &&
       (options.has_operator || options.fleet || options.raise || options.frozen_clocks)) {
@@ -264,15 +273,16 @@ int replay(const Arguments& arguments) {
   return 1;
 }
 
-// What these runs should have met, and have not; or null.
-const char* missing_from(const RunOptions& options, const RunCounters& sum) {
+// What these runs should have met, and have not. Empty: nothing.
+std::string missing_from(const RunOptions& options, const RunCounters& sum) {
+  if (options.copies && options.nodes == 0) return copies::missing_from(sum.copies);
   if (options.small && options.nodes == 0) return small::missing_from(sum);
   if (options.visits && sum.visits == 0) return "no node was visited";
   const uint64_t paused_holders = sum.paused_holders_on_one_kernel + sum.paused_holders_with_device;
   // A few seeds may have only steady machines, or no leases.
   if (options.machines && sum.runs >= 10 && paused_holders == 0)
     return "no lease holder was paused";
-  return nullptr;
+  return "";
 }
 
 int run_jobs(const std::vector<Job>& jobs, const std::vector<std::string>& lines,
@@ -285,8 +295,8 @@ int run_jobs(const std::vector<Job>& jobs, const std::vector<std::string>& lines
         std::cout << line_of[replay_line(job.options)] << "\n  " << result.failure << std::endl;
         return !arguments.stop_at_first;
       });
-  const char* const missing = missing_from(arguments.job.options, total.counters);
-  if (missing != nullptr && total.runs > 0 && total.failed == 0) {
+  const std::string missing = missing_from(arguments.job.options, total.counters);
+  if (!missing.empty() && total.runs > 0 && total.failed == 0) {
     std::cout << lines.front() << "\n  " << missing << ", in this run or any other\n";
     total.failed = total.runs;
   }

@@ -1,6 +1,7 @@
 // How runs are told of: rates and replay lines.
 #include <sstream>
 
+#include "sim/copies/copies_run.h"
 #include "sim/run.h"
 
 namespace ram::sim {
@@ -24,6 +25,7 @@ std::string replay_line(const RunOptions& options, const std::string& mistake) {
   if (options.shards) line += " --shards";
   if (options.fleet) line += " --fleet";
   if (options.small) line += " --small";
+  if (options.copies) line += " --copies";
   if (options.raise) line += " --raise";
   if (options.wrong_secret) {
     line += " --wrong-secret";
@@ -118,6 +120,7 @@ std::string describe(const RunCounters& c) {
     for (const uint64_t count : c.pairs_by_second) text << " " << count;
     text << "\n";
   }
+  if (c.copies.runs != 0) text << copies::describe(c.copies);
   if (c.raises != 0) {
     text << "raises of stored data " << c.raises << " (" << c.raise_faults
          << " faults aimed at them), nodes that stopped for an old member "

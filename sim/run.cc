@@ -17,6 +17,7 @@
 #include "sim/checkers/rooms.h"
 #include "sim/checkers/stored_data.h"
 #include "sim/checkers/votes.h"
+#include "sim/copies/copies_run.h"
 #include "sim/disk_faults.h"
 #include "sim/faults.h"
 #include "sim/finale.h"
@@ -428,6 +429,7 @@ void count_basics(const World& world, Stage& stage, const History& history, cons
 RunResult run(const RunOptions& options) {
   if (options.raise) return run_raise(options);
   if (options.small) return small::run_small(options);
+  if (options.copies) return copies::run_copies(options);
   if (options.fleet) return run_fleet(options);
   if (options.has_operator) return run_with_operator(options);
   return options.shards ? run_shards(options) : Run(options).go();

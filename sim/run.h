@@ -8,6 +8,7 @@
 
 #include "base/clock.h"
 #include "node/node_core.h"
+#include "sim/copies/counters.h"
 
 namespace ram::sim {
 
@@ -38,6 +39,7 @@ struct RunOptions {
   bool machines = false;        // nodes share machines of all kinds, which are paused as a whole
   bool raise = false;           // the nodes start from directories of level 3 or 4
   bool small = false;           // supervisors run 1 to 5 memory-only nodes, without an operator
+  bool copies = false;          // data directories are copied, rolled back and moved
 };
 
 // Plain numbers, so that they can be sent from one process to another, and added up.
@@ -75,6 +77,7 @@ struct RunCounters {
   uint64_t fences_after_removal = 0;  // by an owner whose clock said that it held the lock
   uint64_t heal_ms = 0, quiet_ms = 0;
   uint64_t guarded[consensus::Counters::kNumbersEnd] = {};
+  copies::Counters copies;
 
   void add(const RunCounters& other);
 };

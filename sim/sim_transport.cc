@@ -21,14 +21,14 @@ Duration random_duration(Random& random, Duration low, Duration high) {
       random.between(static_cast<uint64_t>(low.count()), static_cast<uint64_t>(high.count()))));
 }
 
+}  // namespace
+
 SharedBytes flatten(node::Pieces pieces) {
   if (pieces.size() == 1) return std::move(pieces.front());
   std::string bytes;
   for (const SharedBytes& piece : pieces) bytes += piece.view();
   return SharedBytes(std::move(bytes));
 }
-
-}  // namespace
 
 SimNetwork::SimNetwork(World& world, bool ordered, std::vector<std::string> addresses,
                        Deliver deliver, LinkUp link_up, Lives lives)

@@ -36,6 +36,9 @@
 
 namespace ram::sim {
 
+// The pieces of a frame, as it arrives.
+SharedBytes flatten(node::Pieces pieces);
+
 struct NetworkWeather {
   Duration delay_min = std::chrono::microseconds(100);
   Duration delay_max = std::chrono::milliseconds(3);

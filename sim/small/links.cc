@@ -4,7 +4,9 @@
 #include <chrono>
 #include <optional>
 
+#include "base/host.h"
 #include "sim/describe_frame.h"
+#include "sim/sim_transport.h"
 
 namespace ram::sim::small {
 namespace {
@@ -18,14 +20,8 @@ constexpr Duration kDeadAfter = std::chrono::milliseconds(500);
 constexpr Duration kDeadAfterJitter = std::chrono::milliseconds(400);
 
 std::string ip_of(const std::string& endpoint) {
-  return endpoint.substr(0, endpoint.rfind(':'));
-}
-
-SharedBytes join_pieces(node::Pieces pieces) {
-  if (pieces.size() == 1) return std::move(pieces.front());
-  std::string bytes;
-  for (const SharedBytes& piece : pieces) bytes += piece.view();
-  return SharedBytes(std::move(bytes));
+  const std::optional<HostPort> parts = split_host_port(endpoint);
+  return parts ? std::string(parts->host) : endpoint;
 }
 
 }  // namespace
@@ -68,7 +64,7 @@ class Links::Socket final : public node::Network {
   }
 
   void send(const std::string& address, Lane lane, node::Pieces frame) override {
-    all_.send(link_to(address), lane, join_pieces(std::move(frame)));
+    all_.send(link_to(address), lane, flatten(std::move(frame)));
   }
   void connect(const std::string& address, Lane /*lane*/) override { link_to(address); }
   bool is_refused(const std::string& address) const override {
@@ -309,7 +305,7 @@ void Links::send_crash_notice(const Process& from, const std::string& address,
                               node::Pieces notice) {
   if (!from.has_exited || hosts_off_.contains(from.options.ip)) return;
   const node::Peer sender{from.place.id(), from.address};
-  world_.after(5 * delay(), [=, this, &from, frame = join_pieces(std::move(notice))] {
+  world_.after(5 * delay(), [=, this, &from, frame = flatten(std::move(notice))] {
     const Socket* const peer = listener_at(resolve(address));
     if (peer == nullptr || is_cut(from, peer->process.endpoint)) return;
     peer->process.place.deliver(

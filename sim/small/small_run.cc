@@ -61,13 +61,13 @@ RunResult run_small(const RunOptions& options) {
   return {.failure = world.failure(), .trace_hash = world.trace().hash(), .counters = counters};
 }
 
-const char* missing_from(const RunCounters& sum) {
-  if (sum.runs < kRunsThatSeeAll) return nullptr;
+std::string missing_from(const RunCounters& sum) {
+  if (sum.runs < kRunsThatSeeAll) return "";
   if (sum.heals == 0) return "no pair healed itself";
   if (sum.blocked_bootstraps == 0) return "no bootstrap was blocked";
   if (sum.shrinks == 0) return "no stop shrank a cluster";
   if (sum.last_copies_kept == 0) return "no last copy waited for a joiner";
-  return nullptr;
+  return "";
 }
 
 }  // namespace ram::sim::small

@@ -13,7 +13,7 @@ std::string check_options(const RunOptions& options);
 
 RunResult run_small(const RunOptions& options);
 
-// What a batch with these counters should have seen, and has not; or null.
-const char* missing_from(const RunCounters& sum);
+// What a batch with these counters should have seen, and has not. Empty: nothing.
+std::string missing_from(const RunCounters& sum);
 
 }  // namespace ram::sim::small
