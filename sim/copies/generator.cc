@@ -78,7 +78,10 @@ void Generator::play_episode() {
   if (site_.setup().is_reckless && random_.one_in(4)) return roll_back();
   if (random_.one_in(3)) return start_copies();
   if (!site_.setup().is_reckless) retire_unexposed_copies();
-  // The other episodes assume a healthy cluster.
+  // The other episodes assume a healthy cluster, in which no copy waits for a node's place.
+  for (Host* const host : site_.copies()) {
+    if (host->copy->may_join) site_.retire(*host);
+  }
   if (!is_whole()) return suffer_outage();
   (this->*kHonest[random_.below(std::size(kHonest))])();
 }

@@ -22,6 +22,8 @@ constexpr Duration kLinkReviewInterval = std::chrono::milliseconds(250);
 constexpr Duration kDiallerNotices = std::chrono::milliseconds(500);
 constexpr Duration kListenerNotices = std::chrono::seconds(10);
 
+}  // namespace
+
 enum class Refusal : uint8_t { kNone, kSameName };
 
 struct Shortcut {
@@ -37,8 +39,6 @@ struct Claim {
   std::string address;
   Shortcut from;
 };
-
-}  // namespace
 
 bool is_dns_name(const std::string& address) {
   return !address.starts_with("10.");
