@@ -209,8 +209,8 @@ class Connection {
     } else if (line[0] == '$') {
       if (!read_line(reply.text)) return false;
       reply.kind = Reply::Kind::kValue;
-    } else if (line.starts_with("-CLUSTERDOWN") || line.starts_with("-LOADING") ||
-               line.starts_with("-TRYAGAIN")) {
+    } else if (line.starts_with("-CLUSTERDOWN") || line.starts_with("-NOQUORUM") ||
+               line.starts_with("-LOADING") || line.starts_with("-TRYAGAIN")) {
       reply.kind = Reply::Kind::kRefused;
     } else if (!line.starts_with("-INDOUBT")) {
       run_.fail(address_ + " says " + line);

@@ -82,7 +82,7 @@ class Testbed(shards.Deployment):
     """Nodes with that --max-memory, each in a room of that size. Without the two, they have the
     default limit and the whole machine."""
 
-    _PASSING = {b"-TRYAGAIN", b"-CLUSTERDOWN", b"-INDOUBT", b"-LOADING"}
+    _PASSING = {b"-TRYAGAIN", b"-CLUSTERDOWN", b"-NOQUORUM", b"-INDOUBT", b"-LOADING"}
 
     def __init__(self, limit=None, room=None, flags=(), disks=False, tls=False):
         self._place = nodes.Room(room) if room else nodes.Loopback()

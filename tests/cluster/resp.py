@@ -113,7 +113,7 @@ def _error(text):
     word = text.split(" ", 1)[0]
     if word == "INDOUBT":
         return Unknown(text)
-    if word in ("CLUSTERDOWN", "LOADING", "TRYAGAIN", "OOM"):
+    if word in ("CLUSTERDOWN", "NOQUORUM", "LOADING", "TRYAGAIN", "OOM"):
         return NotApplied(text)
     return CommandError(text)
 

@@ -374,7 +374,7 @@ class DepartedWorkers(unittest.TestCase):
         for prefix, how, pops, replies, _, client in workers:
             if how == "half-close":
                 lines = client.makefile("rb").read().decode().replace(prefix, "").split()
-                if ({"-INDOUBT", "-CLUSTERDOWN"} & set(lines)
+                if ({"-INDOUBT", "-CLUSTERDOWN", "-NOQUORUM"} & set(lines)
                         and time.monotonic() > frozen_at + self.NO_QUORUM_SECONDS):
                     return False
                 self.assertEqual(" ".join(line for line in lines if line[0] != "$"), replies,

@@ -24,7 +24,8 @@ RECOVERY_SECONDS = 240
 # No client may see these, whatever happens to its node.
 FAULTS = r"\b(ERR|TRYAGAIN|WRONGTYPE|EXECABORT|NOPERM)\b|noeviction|Redis version"
 # A client of a node that stays up does not see these either.
-OUTAGES = r"\b(CLUSTERDOWN|INDOUBT|LOADING)\b|(?i:connection.*(refused|lost|closed|reset)|ECONN)"
+OUTAGES = (r"\b(CLUSTERDOWN|NOQUORUM|INDOUBT|LOADING)\b"
+           r"|(?i:connection.*(refused|lost|closed|reset)|ECONN)")
 
 
 class Queues(unittest.TestCase):

@@ -155,3 +155,6 @@ ram_resp_entry(shard_large_results shard_features CASES LargeResults LABELS long
 ram_resp_entry(shard_clients shard_clients LABELS long)
 ram_resp_entry(ioredis_failovers_long ioredis CASES Failovers.test_failovers_in_a_row LABELS long
   TIMEOUT 3300 ENVIRONMENT RAM_FAILOVERS=1000)
+ram_resp_entry(outages_long outages CASES LossOfQuorum LABELS long)
+ram_resp_entry(cut_off_long outages CASES CutOff LABELS long
+  ENVIRONMENT RAM_PACKET_SWITCH=$<TARGET_FILE:packet_switch>)

@@ -25,6 +25,7 @@ constexpr ReplyPattern kReplyPatterns[] = {
     {Reason::kLoading, "LOADING"},
     {Reason::kBusy, "BUSY"},
     {Reason::kClusterDown, "CLUSTERDOWN"},
+    {Reason::kClusterDown, "NOQUORUM"},
     {Reason::kTryAgain, "TRYAGAIN"},
     {Reason::kTryAgain, "MOVED"},
     {Reason::kTryAgain, "INDOUBT"},

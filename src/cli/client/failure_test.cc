@@ -63,6 +63,7 @@ TEST(Failure, EachTaskRetriesItsOwnReplies) {
   const std::pair<std::string_view, std::string_view> cases[] = {
       {"LOADING x", "wslf"},
       {"CLUSTERDOWN x", "wsl"},
+      {"NOQUORUM x", "wsl"},
       {"TRYAGAIN x", "wsl"},
       {"MOVED 1 a:1", "wsl"},
       {"INDOUBT x", "wsl"},

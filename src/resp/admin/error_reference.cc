@@ -77,7 +77,11 @@ constexpr ProtocolError kProtocolErrors[] = {
      "the user lacks the [right](../operating/secure.md) to the command, table, key or channel"},
     {"NOPROTO", "`HELLO` named a protocol version other than 2 or 3"},
     {"READONLY", "the table is in [import mode](../operating/migrate-from-redis.md#import-mode)"},
-    {"NOQUORUM", "`SENTINEL CKQUORUM` found that this node cannot reach a majority"},
+    {"NOQUORUM",
+     "it replaces `CLUSTERDOWN` or `LOADING` in a pipeline whose other writes may have been "
+     "applied, so that [no library repeats those](../programming/clients.md#errors-in-a-pipeline); "
+     "retry only this command, later or on another node. `SENTINEL CKQUORUM` also uses it if this "
+     "node cannot reach a majority"},
     {"NOSCRIPT",
      "the script of an `EVALSHA` is not [cached](limits.md#scripts); send it with `EVAL`"},
     {"NOTBUSY", "`SCRIPT KILL` or `FUNCTION KILL` found nothing to stop on this node"},

@@ -13,7 +13,7 @@ bool Burst::ignores_errors(const Facts& facts) const {
 void Burst::on_overdue(const Facts& facts) {
   // Bulk loaders such as `redis-cli --pipe` name no library. They wait, and send nothing twice.
   const bool is_bulk_load = !facts.names_library && facts.oldest == Oldest::kUpload;
-  if (is_on_time() && !is_bulk_load && !ignores_errors(facts)) state_ = State::kOverdue;
+  if (state_ == State::kOnTime && !is_bulk_load && !ignores_errors(facts)) state_ = State::kOverdue;
 }
 
 // A pipelined command that is refused is a read. One that runs alone may be a write.
@@ -22,11 +22,50 @@ void Burst::on_memory_refused(const Facts& facts) {
 }
 
 void Burst::on_write_refused(const Facts& facts) {
+  if (outage_ == Outage::kStopped) return;  // that was the reason, and it may end sooner
   if (!ignores_errors(facts)) state_ = State::kStopped;
 }
 
 void Burst::on_end_of_input() {
   has_client_given_up_ = !is_on_time();
+}
+
+Burst::Error Burst::on_unavailable(const Facts& facts, FunctionRef<Failure()> find_failure) {
+  if (outage_ == Outage::kStopped) return Error::kStays;
+  if (outage_ == Outage::kNone) {
+    if (facts.is_library_safe || ignores_errors(facts)) return Error::kStays;
+    may_have_applied_ |= has_write() && first_write_ <= facts.last_answered;
+    if (may_have_applied_) return Error::kBecomesNoQuorum;
+  }
+  const Failure failure = find_failure();
+  // A bulk loader must go on when the quorum returns, so its later writes may yet be applied.
+  const bool is_bulk_load = failure.is_followed_by_much && !facts.names_library;
+  if (failure.behind == Behind::kPerhapsApplied || is_bulk_load) {
+    may_have_applied_ = true;
+    outage_ = Outage::kNone;
+    return Error::kBecomesNoQuorum;
+  }
+  if (failure.behind == Behind::kPending) {
+    outage_ = Outage::kUndecided;
+    return Error::kIsHeld;
+  }
+  outage_ = Outage::kStopped;
+  // The burst of a loader with a slow source may never end, so only what has arrived is refused.
+  outage_end_ = facts.names_library ? UINT64_MAX : failure.received_bytes;
+  return Error::kStays;
+}
+
+// go-redis repeats a pipeline whose first reply is TRYAGAIN, as after a script's conflicts.
+void Burst::on_try_again(const Facts& facts, FunctionRef<Failure()> find_failure) {
+  const bool is_first_write =
+      first_write_ == facts.last_answered + 1 && facts.oldest == Oldest::kExclusive;
+  if (is_first_write && !is_stopped()) on_unavailable(facts, find_failure);
+}
+
+// Nothing has been applied so far, so the next command counts as the first write.
+void Burst::end_outage(const Facts& facts) {
+  outage_ = Outage::kNone;
+  if (has_write()) first_write_ = facts.last_queued + 1;
 }
 
 // ---- decisions ----
@@ -50,11 +89,14 @@ bool Burst::must_stop_waiting(const Facts& facts) const {
 }
 
 Burst::Admission Burst::admit(const Request& request, const Facts& facts, Instant now) {
+  // The queued commands get their errors first.
+  if (outage_ != Outage::kNone && facts.last_answered < facts.last_queued) return {Verdict::kWaits};
+  if (outage_ == Outage::kStopped && facts.parsed_bytes >= outage_end_) end_outage(facts);
   if (is_on_time()) return {Verdict::kGranted};
   // CLIENT REPLY SKIP spares only the oldest command.
   if (facts.skips_next_reply && facts.last_answered < facts.last_queued) return {Verdict::kWaits};
   if (request.kind == Request::Kind::kNoData || ignores_errors(facts)) return {Verdict::kGranted};
-  if (is_stopped()) return {Verdict::kRefused};
+  if (is_stopped() || outage_ == Outage::kStopped) return {Verdict::kRefused};
   if (!sends_write(request)) return {Verdict::kGranted};
   return admit_overdue_write(request, facts, now);
 }

@@ -97,7 +97,8 @@ class Connection final : public Subscriber {
   ReplyBuffer& output() { return output_; }
   size_t output_bytes() const { return output_.size() + wire_.unsent_bytes(); }
   size_t input_bytes() const { return input_.size(); }
-  bool has_kernel_input() const { return wire_.kernel_input_bytes() > 0; }
+  size_t kernel_input_bytes() const { return wire_.kernel_input_bytes(); }
+  bool has_kernel_input() const { return kernel_input_bytes() > 0; }
   // With so much unread output, no more of its requests are parsed.
   size_t output_bytes_max() const;
   bool is_output_full() const { return output_bytes() >= output_bytes_max(); }

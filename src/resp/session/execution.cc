@@ -248,7 +248,10 @@ void submit_job(Front& front, Connection& connection, const RequestContext& cont
         count = replies.each.size();
         connection.pipeline().defer_scripts(transaction, count, replies.bytes_wanted);
       }
+      if (!replies.is_refused)
+        connection.pipeline().note_script_replies(*transaction, replies.each);
       for (size_t i = 0; i < count; ++i) {
+        const size_t begin = reply.output().size();
         if (replies.is_refused) {
           reply.error(replies.refusal);
         } else if (is_shard) {
@@ -256,6 +259,7 @@ void submit_job(Front& front, Connection& connection, const RequestContext& cont
         } else {
           reply.raw(replies.each[i]);
         }
+        if (reply.output()[begin] == '-') connection.pipeline().review_error(begin);
       }
       replies.each = {};
     };

@@ -42,13 +42,14 @@ class Execution final : private ExecutorPort {
   bool tracks_rows() const { return tracks_rows_; }
   // Of its commit; 0 if it has none, or changed nothing.
   uint64_t revision() const { return revision_; }
+  // Null: not known yet. Requires: it has sent a commit, and has not finished.
+  Result<BatchResult>* commit_result() override;
 
  private:
   void track_reads();
 
   Batch new_batch() override;
   void commit(Batch&& batch, size_t bytes) override;
-  Result<BatchResult>* commit_result() override;
   void fence() override;
   const Status* fence_result() override;
   void hand_to_worker(std::shared_ptr<const Transaction> transaction, bool is_row) override;

@@ -17,7 +17,7 @@
 //
 // A large request or reply needs memory first (pipeline_memory.cc). A read that is refused is
 // undone, and keeps its place in the queue until it can be repeated. A write that is refused stops
-// the requests behind it (burst.h).
+// the requests behind it (burst.h). So does an error after which a client may repeat its pipeline.
 //
 // The reads of one key each that are parsed together share one check of the read lease. Most
 // reads that find the queue empty never enter it (direct_reads.h).
@@ -36,6 +36,7 @@
 #include <memory>
 #include <optional>
 #include <span>
+#include <string>
 #include <string_view>
 #include <utility>
 
@@ -81,7 +82,7 @@ class Pipeline {
   // Whether nothing is under way, and unparsed() is a request or its start.
   bool is_at_request() const {
     return unparsed_bytes() > 0 && queue_.empty() && parser_.may_restart() && route_fence_ == 0 &&
-           !burst_.is_stopped();
+           burst_.is_on_time();
   }
   std::string_view unparsed() const { return {input_.from(parsed_).data(), unparsed_bytes()}; }
   // Drops requests that DirectReads has answered. Requires: is_at_request().
@@ -140,6 +141,11 @@ class Pipeline {
   // That command gets no memory.
   void note_refused();
   void note_end_of_input() { burst_.on_end_of_input(); }
+  // Before the replies of scripts that ran together are written.
+  void note_script_replies(const Transaction& scripts, std::span<const std::string> replies);
+  // The output ends with an error, which begins at `begin` of its tail. This may stop the burst,
+  // and may change the error or hold it back.
+  void review_error(size_t begin);
 
   // As in Subscriber.
   uint64_t under_way() const;
@@ -228,8 +234,10 @@ class Pipeline {
 
   static bool is_write(const Command& command) {
     return command.has(kWrite) || command.is<WriteHandler>() ||
-           (runs_script(command) && !command.has(kReadonly));
+           (runs_script(command) && !command.has(kReadonly)) ||
+           (command.has(kAdmin) && is_administrative_write(command));
   }
+  static bool is_administrative_write(const Command& command);
 
   void update_context();
 
@@ -292,6 +300,14 @@ class Pipeline {
   Burst::Oldest oldest_request() const;
   Burst::Facts burst_facts() const;
   Burst::Request::Kind kind_in_burst(const Command& command) const;
+  Burst::Behind writes_behind(size_t first);
+  Burst::Failure burst_failure(size_t first_behind);
+  // Returns false if the error is still held.
+  bool release_held_error();
+  bool is_stopped_by_outage() const { return burst_.outage() == Burst::Outage::kStopped; }
+  bool holds_error() const { return burst_.outage() == Burst::Outage::kUndecided; }
+  // The error for a request that admit_request() has refused.
+  std::string_view refusal() const;
   void note_write_refused();
   // Whether it is too early to say that no request follows the current one.
   bool awaits_next_request();
@@ -410,6 +426,7 @@ class Pipeline {
   uint64_t guarded_revision_ = 0;  // of the user, for all of them
 
   Burst burst_;
+  std::string outage_error_;  // the line that is held back, or that has stopped the burst
   size_t admitted_ = 0;
   size_t charged_ = 0;
   std::unique_ptr<DeferredScripts> deferred_scripts_;  // of the call at the front

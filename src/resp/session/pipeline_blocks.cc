@@ -132,6 +132,10 @@ bool Pipeline::answer_block(const Queued& exec) {
   acknowledge_block(blocks_.front().unacknowledged);
   execution_ = std::move(blocks_.front().execution);
   blocks_.pop();
+  if (exec.exclusive && is_stopped_by_outage()) {
+    execution_.reset();
+    return refuse_exec(refusal());
+  }
   if (exec.exclusive) execution_->start();
   return answer_exec(exec);
 }

@@ -175,16 +175,18 @@ bool Pipeline::resume_scripts(Queued& queued) {
       return false;
     }
     const Deferred& next = rest.scripts->commands[rest.next];
-    const Verdict verdict =
-        burst_.is_stopped() ? Verdict::kRefused : connection_.ask_for_run(rest.bytes_wanted);
+    const Verdict verdict = burst_.is_stopped() || is_stopped_by_outage()
+                                ? Verdict::kRefused
+                                : connection_.ask_for_run(rest.bytes_wanted);
     if (verdict == Verdict::kWaits) return false;
     const size_t wanted = std::exchange(rest.bytes_wanted, 0);
     auto alone = std::make_shared<Transaction>();
     alone->table = next.table();
     RAM_CHECK(alone->add(next.command(), next.words()));
-    const std::string error = verdict == Verdict::kRefused
-                                  ? std::string(no_memory_error(wanted))
-                                  : connection_.login().lost_rights(*alone);
+    const std::string error =
+        verdict == Verdict::kRefused
+            ? std::string(is_stopped_by_outage() ? refusal() : no_memory_error(wanted))
+            : connection_.login().lost_rights(*alone);
     if (error.empty()) {
       front_.calls().release(
           std::exchange(queued.call, front_.calls().begin_call(connection_.caller())));

@@ -58,7 +58,11 @@ bool Pipeline::reply(FunctionRef<bool(Reply&)> write) {
   }
   if (output_.tail().size() > before && output_.tail()[before] == '-') {
     if (is_shard_) redirect_unserved(before);
-    front_.stats().count_error(std::string_view(output_.tail()).substr(before + 1));
+    review_error(before);
+    ++front_.stats().errors_replied;
+    if (!holds_error()) {
+      front_.stats().count_error_code(std::string_view(output_.tail()).substr(before + 1));
+    }
   }
   if (client_.skips_this_reply || client_.replies_off) output_.truncate(before);
   return true;
@@ -70,6 +74,7 @@ void Pipeline::drain() {
   if (execution_ == nullptr && first.kind == Kind::kWrite && !front_.calls().is_done(first.call)) {
     return;
   }
+  if (holds_error() && !release_held_error()) return;
   // The result of a write can arrive before its change is in the history.
   if (client_.has_cache && !front_.tracking().catch_up(front_.node().moment().revision())) {
     return front_.again(connection_);
@@ -116,6 +121,7 @@ void Pipeline::drain() {
     keys_budget_ -= std::min<size_t>(keys_budget_, queued.words);
     if (queued.kind == Kind::kRead && timer.is_over()) keys_budget_ = 0;
     client_.has_cache ? dequeue_tracked() : dequeue();
+    if (has_failed && holds_error()) return;
   }
   if (unacknowledged_ > 0 && queue_.empty()) acknowledge_block(std::exchange(unacknowledged_, 0));
   if (group_ != nullptr && queue_.empty()) {

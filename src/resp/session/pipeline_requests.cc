@@ -21,10 +21,6 @@
 namespace ram::resp {
 namespace {
 
-constexpr std::string_view kPipelineStopped =
-    "TRYAGAIN this pipeline was stopped because it lacked memory; this command was not applied. "
-    "Send the failed commands again in their order, or give the node more memory";
-
 bool may_read_now(const Node& node, const Client& client, const Command& command, Words words) {
   const ReadOptions options{.reads = client.reads, .timeout = std::nullopt};
   if (command.range != nullptr) {
@@ -194,7 +190,7 @@ bool Pipeline::dispatch() {
     const Verdict verdict = admit_request(*command, words);
     if (verdict == Verdict::kWaits) return false;
     if (verdict == Verdict::kRefused) {
-      if (!reject(burst_.is_stopped() ? kPipelineStopped : kNoClientMemory)) return false;
+      if (!reject(refusal())) return false;
       if (command->is<Exec>()) client_.transaction.reset();
       if (command->is<Exec>() || is_write(*command)) note_write_refused();
       return true;

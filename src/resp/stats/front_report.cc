@@ -6,9 +6,8 @@
 
 namespace ram::resp {
 
-void FrontStats::count_error(std::string_view line) {
+void FrontStats::count_error_code(std::string_view line) {
   constexpr size_t kWordsMax = 128;
-  ++errors_replied;
   const std::string_view word = line.substr(0, std::min<size_t>(line.find_first_of(" \r"), 32));
   const auto known = errors.find(word);
   if (known != errors.end()) {

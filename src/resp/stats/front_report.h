@@ -35,8 +35,8 @@ struct FrontStats {
   // By error code. Scripts can invent codes, so beyond some number they count as "other".
   std::map<std::string, uint64_t, std::less<>> errors;
 
-  // `line`: "ERR no such key".
-  void count_error(std::string_view line);
+  // Counts in `errors` only. `line`: "ERR no such key".
+  void count_error_code(std::string_view line);
   // For lack of memory.
   uint64_t refused_writes() const;
   FrontStats& operator+=(const FrontStats& more);
