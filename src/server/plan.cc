@@ -16,6 +16,7 @@
 #include "base/stderr_log.h"
 #include "base/timeouts.h"
 #include "options/option_table.h"
+#include "resp/registry/allocations.h"
 #include "server/descriptors.h"
 #include "server/io_threads.h"
 #include "tls/context.h"
@@ -115,6 +116,7 @@ resp::ServerOptions front_of(const ServerOptions& options) {
   }
   front.limits.leave_timeout = options.leave_timeout;
   front.limits.all_unread_bytes_max = unread_room(memory_room().bytes);
+  front.limits.are_allocations_counted = resp::are_allocations_counted();
   return front;
 }
 

@@ -144,6 +144,7 @@ ram_cluster_test(light_info)
 ram_cluster_test(stalled_clients LABELS more)
 ram_cluster_test(crowds CASES Generated Drawn Reported LABELS more)
 ram_cluster_test(large_work LABELS long)
+ram_cluster_test(crowds_parked FILE crowds CASES Parked LABELS long)
 ram_cluster_test(crowds_long FILE crowds CASES Generated LABELS long TIMEOUT 3300
                  ENVIRONMENT RAM_CROWDS=3-100,42,1045,1047,2039,2051)
 ram_cluster_test(crowds_drawn FILE crowds CASES Drawn LABELS long TIMEOUT 3300
@@ -151,7 +152,7 @@ ram_cluster_test(crowds_drawn FILE crowds CASES Drawn LABELS long TIMEOUT 3300
 ram_cluster_test(crowds_every_command FILE crowds CASES EveryCommand LABELS long TIMEOUT 3300)
 # Other tests would starve the clients, which then look stalled.
 set_tests_properties(cluster_crowds cluster_crowds_long cluster_crowds_drawn
-                     cluster_crowds_every_command PROPERTIES RUN_SERIAL ON)
+                     cluster_crowds_every_command cluster_crowds_parked PROPERTIES RUN_SERIAL ON)
 # Debian's Python has redis-py.
 ram_script_test(NAME cluster_whole_pipelines LABELS process more TIMEOUT 600
   COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_whole_pipelines.py)

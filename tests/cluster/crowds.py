@@ -32,6 +32,9 @@ OK = b"+OK\r\n"
 # The sizing rule's term for a further connection that is not busy.
 POOLED_CONNECTION_BYTES = 10 << 10
 TLS_CONNECTION_BYTES = 25 << 10  # in addition
+# Its term for an awaited or watched key of up to 16 bytes.
+PARKED_KEY_BYTES = (1 << 10) + 8 * 16
+TOO_MUCH_PARKED = b"-TRYAGAIN blocked commands and watched keys hold"
 
 
 def bulk(word):
@@ -85,6 +88,51 @@ class Habit:
     # If not None, `replies` is only how they end, and they may have errors that match this.
     errors: re.Pattern = None
     fixtures: tuple = ()  # a table and its keys, as in drawn_commands.py
+
+
+@dataclasses.dataclass
+class Parked:
+    """Connections that each send a SET and a request that holds memory, and then stay silent."""
+
+    kind: str  # one of PARKED_KINDS
+    connections: int
+    keys: int  # of each; no two connections share one
+    value_bytes: int = 100
+    is_advised: bool = True  # the room includes their keys, so none may be refused
+
+    def __str__(self):
+        return (f"{self.connections} parked {self.kind} of {self.keys} keys, "
+                f"after a SET of {self.value_bytes}")
+
+    def room(self):
+        return self.connections * self.keys * PARKED_KEY_BYTES * self.is_advised
+
+    def requests(self, number):
+        keys = [f"park:{number}:{key}" for key in range(self.keys)]
+        if self.kind == "WATCH":
+            return [command("WATCH", *keys[at:at + 500]) for at in range(0, len(keys), 500)]
+        return [command(*{"BRPOP": ("BRPOP", *keys, 0),
+                          "BZMPOP": ("BZMPOP", 0, len(keys), *keys, "MIN"),
+                          "XREAD": ("XREAD", "BLOCK", 0, "STREAMS", *keys, *"$" * len(keys)),
+                          "RAM.CHANGES": ("RAM.CHANGES", keys[0], "BLOCK", 0),
+                          "WAIT": ("WAIT", 9, 0)}[self.kind])]
+
+    def start(self, connection, number):
+        talk(connection, sets("parked", self.value_bytes, 1) + b"".join(self.requests(number)), OK)
+
+    def check(self, connection):
+        """Every WATCH must have its reply by now. Returns how many requests were refused."""
+        connection.setblocking(False)
+        try:
+            replies = connection.recv(CHUNK_BYTES).splitlines(keepends=True)
+        except WOULD_BLOCK:
+            replies = []
+        refused = sum(reply.startswith(TOO_MUCH_PARKED) for reply in replies)
+        served = -(-self.keys // 500) - refused if self.kind == "WATCH" else 0
+        others = [reply for reply in replies if not reply.startswith(TOO_MUCH_PARKED)]
+        if (refused and self.is_advised) or others != [OK] * served:
+            raise Failure(f"one of {self} got {replies}")
+        return refused
 
 
 # ---- kinds of clients. Each returns a description and the habits of up to `count` clients. ----
@@ -274,7 +322,7 @@ def pool(chance, count, name):
 
 # Drawn commands meet each other's changes, and may need more than the room, or more CPU time than
 # the request timeout allows. A read may not fail because it has waited for memory.
-READ_ERRORS = rb"ERR |WRONGTYPE |NOGROUP |GONE |OOM |TRYAGAIN timed out "
+READ_ERRORS = rb"ERR |WRONGTYPE |NOGROUP |GONE |OOM |TRYAGAIN timed out |TRYAGAIN blocked "
 WRITE_ERRORS = READ_ERRORS + rb"|BUSYKEY |BUSYGROUP |TRYAGAIN |EXECABORT "
 FORMS = ("alone", "alone", "in pipelines", "in MULTI with a write", "in scripts")
 
@@ -312,6 +360,14 @@ def drawn(table, chance, count, name, command_name=None):
 READING = (readers, list_readers, reading_transactions, returning_writers, reading_scripts)
 KINDS = (*READING, stream_readers, writers, writers, writing_transactions, heavy_scripts, workers,
          subscribers, whole_pipelines, stalled_readers, stalled_senders, stalled_subscribers)
+PARKED_KINDS = ("BRPOP", "BRPOP", "BZMPOP", "XREAD", "WATCH", "WATCH", "RAM.CHANGES", "WAIT")
+
+
+def parked(chance):
+    kind, connections = chance.choice(PARKED_KINDS), chance.choice((200, 1_000, 4_000))
+    keys = 1 if kind in ("RAM.CHANGES", "WAIT") else chance.choice((1, 10, 300, 1_000))
+    return Parked(kind, connections, min(keys, 200_000 // connections),
+                  chance.choice((100, 28_000)))
 
 
 @dataclasses.dataclass
@@ -319,11 +375,13 @@ class Crowd:
     description: str
     habits: list
     seconds: float = 2.5
+    parked: tuple = ()
 
     def further_room(self, has_tls=False):
-        """What the sizing rule adds for its pools."""
+        """What the sizing rule adds for its pools and its parked requests."""
         each = POOLED_CONNECTION_BYTES + TLS_CONNECTION_BYTES * has_tls
-        return each * sum(habit.connections - 1 for habit in self.habits)
+        return (each * sum(habit.connections - 1 for habit in self.habits)
+                + sum(each * some.connections + some.room() for some in self.parked))
 
     def room_for_heaps(self):
         """What the sizing rule adds for its largest script."""
@@ -343,7 +401,8 @@ def with_pace(chance, kind, habits):
 
 
 def generate(seed, table=None):
-    """With a drawn_commands.CommandTable, the crowd has drawn commands, and may have pools."""
+    """With a drawn_commands.CommandTable, the crowd has drawn commands, and may have pools and
+    parked requests."""
     chance = random.Random(seed)
     if table is None:
         kinds = chance.sample(KINDS, chance.choice((1, 2, 3, 3, 4, 5)))
@@ -359,7 +418,9 @@ def generate(seed, table=None):
         parts.append(f"{len(some)} {pace}{description}")
         habits += some
     chance.shuffle(habits)
-    return Crowd("; ".join(parts), habits, 4 if any(habit.stalls for habit in habits) else 2)
+    waiting = (parked(chance),) if table is not None and chance.random() < 0.4 else ()
+    return Crowd("; ".join((*parts, *map(str, waiting))), habits,
+                 4 if any(habit.stalls for habit in habits) else 2, waiting)
 
 
 def of_one_command(seed, table, name):
@@ -373,6 +434,10 @@ def pipelining_writers(count, size=4_000, depth=1_000):
     variants = [sets(f"warm:{number}", size, depth) for number in range(4)]
     return Crowd(f"{count} writers of {depth} x {size}",
                  [Habit(variants[number % 4], OK * depth) for number in range(count)])
+
+
+def only_parked(some):
+    return Crowd(str(some), [gets(100, 1)], parked=(some,))
 
 
 def flooded_subscribers(size, channels, messages):
@@ -594,6 +659,12 @@ def run(crowd, connect, patience=60, on_start=lambda: None):
     try:
         if (answer := pipe.recv()) != "ready":
             raise Failure(answer)
+        waiting = []
+        for some in crowd.parked:
+            for number in range(some.connections):
+                connections.append(connect())
+                some.start(connections[-1], number)
+                waiting.append((some, connections[-1]))
         members = []
         for habit in crowd.habits:
             connections += (connect() for _ in range(habit.connections))
@@ -602,6 +673,8 @@ def run(crowd, connect, patience=60, on_start=lambda: None):
         drive(members, crowd.seconds, patience)
         for error, count in sum((each.errors for each in members), collections.Counter()).items():
             print(f"{count} x {error}", flush=True)
+        if refused := sum(some.check(connection) for some, connection in waiting):
+            print(f"{refused} parked requests were refused", flush=True)
         if not pipe.poll():
             pipe.send("end")
         if isinstance(answer := pipe.recv(), str):

@@ -198,5 +198,25 @@ class Reported(Case):
         self.check("readers", crowd, Setting(is_full=False))
 
 
+class Parked(Case):
+    def check_parked(self, *arguments, **options):
+        self.check("parked", crowds.only_parked(crowds.Parked(*arguments, **options)), Setting())
+
+    def test_workers_that_block_behind_a_write(self):
+        self.check_parked("BRPOP", 4_000, 10, 28_000, is_advised=False)
+
+    def test_more_awaited_keys_than_fit(self):
+        self.check_parked("BRPOP", 1_000, 300, is_advised=False)
+
+    def test_more_watched_keys_than_fit(self):
+        self.check_parked("WATCH", 200, 2_000, is_advised=False)
+
+    def test_each_kind_in_the_advised_room(self):
+        for kind in sorted(set(crowds.PARKED_KINDS)):
+            with self.subTest(kind):
+                has_one_key = kind in ("RAM.CHANGES", "WAIT")
+                self.check_parked(kind, *((4_000, 1) if has_one_key else (1_000, 300)), 28_000)
+
+
 if __name__ == "__main__":
     unittest.main(verbosity=2)

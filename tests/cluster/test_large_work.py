@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import itertools
+import pathlib
 import sys
 import unittest
 
@@ -17,10 +18,13 @@ NO_ROOM = b"-OOM this command needs more memory than the node has free; nothing 
 
 
 class FullNode(unittest.TestCase):
+    def program(self):
+        return nodes.BINARY
+
     def setUp(self):
         # tidy: timing: on a busy machine, a write with a PING behind it could become overdue
         self.bed = self.enterContext(light.Testbed(LIMIT, ROOM, ["--request-timeout", "60s"]))
-        self.node, = self.bed.cluster(1)
+        self.node, = self.bed.cluster(1, program=self.program())
         if b"mem_allocator:jemalloc" not in self.node.ask("INFO", "memory"):
             self.skipTest("only jemalloc counts what a thread allocates")
 
@@ -117,6 +121,24 @@ class LongReads(FullNode):
         self.serve([b"DUMP a\r\n"] * 60, 500_000)
 
 
+class WithoutCounters:
+    """Mixed into a FullNode: its program cannot find jemalloc's counters, as with any other
+    allocator."""
+
+    def program(self):
+        program = pathlib.Path(nodes.BINARY).read_bytes()
+        self.assertIn(b"thread.allocatedp", program)
+        copy = self.bed.directory / "ram"
+        copy.write_bytes(program.replace(b"thread.allocatedp", b"thread.unknown__p")
+                         .replace(b"thread.deallocatedp", b"thread.unknown____p"))
+        copy.chmod(0o700)
+        return copy
+
+
+class LongReadsWithoutCounters(WithoutCounters, LongReads):
+    pass
+
+
 class Ceiling(FullNode):
     def refuse(self, request):
         keys = self.node.ask("DBSIZE")
@@ -158,6 +180,10 @@ class Ceiling(FullNode):
         self.add(b"RPUSH", b"list", lambda _: (b"v" * 1_000,), 8_000)
         replies = self.at_once([b"COPY list %d\r\n" % number for number in range(12)])
         self.assertEqual({start for start, _ in replies}, {b":1\r\n" + PONG})
+
+
+class CeilingWithoutCounters(WithoutCounters, Ceiling):
+    pass
 
 
 if __name__ == "__main__":

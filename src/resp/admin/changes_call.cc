@@ -26,6 +26,7 @@ class ChangesCall : public std::enable_shared_from_this<ChangesCall> {
       : front_(call.front()),
         connection_(call.connection()),
         after_(request.after),
+        parked_bytes_(bytes_of_waiting(call.words, /*keys=*/1, call.table.size())),
         blocks_until_(request.blocks_until),
         page_{.table = call.table,
               .key = std::string(call.words[1]),
@@ -103,6 +104,10 @@ class ChangesCall : public std::enable_shared_from_this<ChangesCall> {
 
   // Returns false if the node refuses the watch.
   bool start_waiting() {
+    if (!connection_.try_block(parked_bytes_)) {
+      error_ = kTooMuchParked;
+      return false;
+    }
     const auto listener = wait_.listener([&server = front_.server(), id = connection_.client().id] {
       server.with_inbox_of(id, [id](FrontInbox& inbox) {
         inbox.post([id](Front& front) {
@@ -126,7 +131,8 @@ class ChangesCall : public std::enable_shared_from_this<ChangesCall> {
         .cancel = [self] { self->stop_waiting(); },
         .interrupt = [self](const Interruption& how) { self->interrupt(how.error); },
         .request = &request_,
-        .finish_without_waiting = [self] { return self->finish_without_waiting(); }}));
+        .finish_without_waiting = [self] { return self->finish_without_waiting(); },
+        .parked_bytes = parked_bytes_}));
     return true;
   }
 
@@ -168,6 +174,7 @@ class ChangesCall : public std::enable_shared_from_this<ChangesCall> {
   Front& front_;
   Connection& connection_;  // exists while its reply is written, and while it is blocked
   const std::optional<Place> after_;
+  const size_t parked_bytes_;
   std::optional<Instant> blocks_until_;  // empty: it does not wait, or not again
   Transaction request_;                  // to check the rights again
   uint64_t revision_ = UINT64_MAX;       // of the node, after the barrier

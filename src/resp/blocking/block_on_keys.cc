@@ -127,6 +127,11 @@ void BlockingCommand::on_blocked() {
 void block_on_keys(ControlCall& call, std::shared_ptr<BlockingCommand> command, Kind kind,
                    KeyWait options) {
   Connection& connection = call.connection();
+  const size_t parked =
+      bytes_of_waiting(call.words, options.keys.size(), call.table.size() + options.group.size());
+  if (!connection.try_block(parked)) {
+    return call.later()([](Reply& to) { to.error(kTooMuchParked); });
+  }
   options.reads = call.read_options().reads;
   const auto state = std::make_shared<KeyWaitState>(call, command, options.count > 0);
   state->request().table = call.table;
@@ -145,7 +150,8 @@ void block_on_keys(ControlCall& call, std::shared_ptr<BlockingCommand> command, 
       .interrupt = [state](const Interruption& how) { state->interrupt(how); },
       .request = &state->request(),
       .finish_without_waiting = [state] { return state->finish_without_waiting(); },
-      .has_waited = [state] { return state->has_waited(); }}));
+      .has_waited = [state] { return state->has_waited(); },
+      .parked_bytes = parked}));
 }
 
 }  // namespace ram::resp

@@ -354,7 +354,7 @@ void search_or_store(UpdateCall& call, Reply& reply) {
   if (call.moves_to_worker(search.candidates())) return;
   while (search.candidates() > 0) {
     search.examine(kElementsPerCheck);
-    if (!may_go_on(call.memory)) return reply.error(kNoClientMemory);
+    if (search.candidates() > 0 && !may_go_on(call.memory)) return reply.error(kNoClientMemory);
   }
   if (request->destination_at == 0) return write_all(call, *request, search, reply);
 

@@ -83,6 +83,7 @@ AttemptRun::End AttemptRun::run_commands(MayRun may_run, RunOther run_other) {
     if (!one.command().is_data_command()) {
       run_other(one, replies_.each[next_]);
     } else if (!run_data_command(one.command())) {
+      if (call_.memory != nullptr) call_.memory->note_long_work();
       return may_hold_replies() ? End::kPaused : End::kNoMemory;
     }
     const std::string& reply = replies_.each[next_];

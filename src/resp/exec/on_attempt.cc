@@ -130,6 +130,7 @@ void reply_on_attempt(const Command& command, UpdateCall& call, Reply& reply) {
   Written written;
   while (!run_on_attempt(command, call, progress, written, reply) && !call.needs_worker) {
     // The run is void then, whatever a script makes of this error.
+    if (call.memory != nullptr) call.memory->note_long_work();
     if (call.memory != nullptr && !call.memory->hold(2 * progress.bytes)) {  // it is copied below
       return reply.error(kNoClientMemory);
     }

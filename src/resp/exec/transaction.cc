@@ -60,7 +60,7 @@ bool Transaction::add(const Command& command, Words words) {
 
 bool Transaction::watch(const Moment& moment, std::string_view of, std::string_view key,
                         std::shared_ptr<const uint64_t> written) {
-  const size_t more = sizeof(decltype(watches)::value_type) + of.size() + key.size();
+  const size_t more = bytes_of_watch(of, key);
   if (bytes + more > kTransactionBytesMax) return false;
   // If a key is watched twice, changes count from the first WATCH.
   const bool is_new =
@@ -69,7 +69,10 @@ bool Transaction::watch(const Moment& moment, std::string_view of, std::string_v
                        Watch{moment.last_change(of, key), moment.peek(of, key).exists(),
                              moment.revision(), std::move(written)})
           .second;
-  if (is_new) bytes += more;
+  if (is_new) {
+    bytes += more;
+    watch_bytes += more;
+  }
   return true;
 }
 
@@ -78,7 +81,7 @@ void Transaction::abandon() {
   is_refused = is_abandoned = is_open;
   commands = std::vector<Deferred>();
   watches.clear();
-  bytes = 0;
+  bytes = watch_bytes = 0;
 }
 
 bool Transaction::holds(const Moment& moment) const {

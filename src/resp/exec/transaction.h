@@ -54,6 +54,11 @@ struct Transaction {
   bool watch(const Moment& moment, std::string_view table, std::string_view key,
              std::shared_ptr<const uint64_t> written = nullptr);
 
+  static size_t bytes_of_watch(std::string_view table, std::string_view key) {
+    return sizeof(decltype(watches)::value_type) + table.size() + key.size();
+  }
+  size_t queued_bytes() const { return bytes - watch_bytes; }
+
   // Frees its commands and watches. An EXEC then applies nothing.
   void abandon();
 
@@ -80,6 +85,7 @@ struct Transaction {
   // A WATCH was refused, so changes may go unnoticed, and EXEC applies nothing.
   bool has_failed_watch = false;
   size_t bytes = 0;  // of the commands and watches
+  size_t watch_bytes = 0;
 };
 
 }  // namespace ram::resp

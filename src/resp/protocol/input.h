@@ -70,6 +70,10 @@ class Input {
   void shrink() {
     if (capacity_ > std::max(kFirst, 3 * size_)) move_to(std::max(kFirst, 2 * size_));
   }
+  // The same for input that may be kept for long, while nothing more comes.
+  void shrink_to_fit() {
+    if (capacity_ > 2 * size_) size_ == 0 ? release() : move_to(size_);
+  }
   // Gives the block back. Requires: nothing is kept.
   void release() {
     RAM_CHECK(size_ == 0);

@@ -6,6 +6,9 @@ namespace ram::resp {
 
 std::shared_ptr<const uint64_t> AbsentKeys::follow(std::string_view table, std::string_view key,
                                                    uint64_t revision) {
+  // Clients can watch and unwatch a million keys between two sweeps.
+  constexpr size_t kUnsweptKeysMin = 10'000;
+  if (++followed_since_sweep_ > std::max(kUnsweptKeysMin, kept_at_sweep_)) sweep();
   if (!feed_.is_open()) {
     if (!feed_.open().ok()) return nullptr;
     place_ = feed_.end();
@@ -48,8 +51,10 @@ void AbsentKeys::give_up() {
 }
 
 void AbsentKeys::sweep() {
+  followed_since_sweep_ = kept_at_sweep_ = 0;
   for (auto& [table, keys] : tables_) {
     std::erase_if(keys, [](const auto& key) { return key.second.use_count() == 1; });
+    kept_at_sweep_ += keys.size();
   }
   std::erase_if(tables_, [](const auto& table) { return table.second.empty(); });
   if (tables_.empty()) feed_.close();

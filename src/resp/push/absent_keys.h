@@ -6,6 +6,7 @@
 // Loop thread only.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -44,6 +45,8 @@ class AbsentKeys {
   ChangeFeed feed_;  // open while there are keys
   Place place_;
   std::map<std::string, Keys, std::less<>> tables_;
+  size_t kept_at_sweep_ = 0;
+  size_t followed_since_sweep_ = 0;
 };
 
 }  // namespace ram::resp

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstddef>
+#include <iterator>
 #include <utility>
 #include <vector>
 
@@ -51,8 +52,12 @@ class Fifo {
     }
   }
 
-  // Gives memory back that a burst needed. Requires: empty().
-  void release() { std::vector<T>().swap(items_); }
+  // Gives memory back that a burst needed. The items may move.
+  void release() {
+    if (items_.capacity() <= 4 * size()) return;
+    const auto first = items_.begin() + static_cast<std::ptrdiff_t>(std::exchange(head_, 0));
+    items_ = std::vector<T>(std::make_move_iterator(first), std::make_move_iterator(items_.end()));
+  }
 
  private:
   static constexpr size_t kCompactAt = 64;

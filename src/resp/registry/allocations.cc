@@ -32,6 +32,14 @@ int64_t thread_allocated_bytes() {
   return static_cast<int64_t>(*counters.first - *counters.second);
 }
 
+bool are_allocations_counted() {
+  const int64_t before = thread_allocated_bytes();
+  void* volatile const block = ::operator new(4'096);  // volatile, or the compiler would omit it
+  const bool has_moved = thread_allocated_bytes() != before;
+  ::operator delete(block);
+  return has_moved;
+}
+
 void purge_free_pages() {
   if (allocations::mallctl("arena.4096.purge", nullptr, 0)) return;  // 4096 is MALLCTL_ARENAS_ALL
 #ifdef __GLIBC__

@@ -8,6 +8,8 @@
 
 namespace ram::resp {
 
+// Allocates a block, to see whether the counts move.
+bool are_allocations_counted();
 // What the calling thread has allocated so far, minus what it has freed.
 int64_t thread_allocated_bytes();
 // Returns the allocator's free pages to the system. Thread-safe.

@@ -55,13 +55,16 @@ class MemoryGrant {
   // it may go on, or else one of the two amounts above: it exceeds the budget, and the process
   // reaches its ceiling.
   virtual size_t check_ceiling(size_t bytes, size_t coming) = 0;
+  // What long work must ask for if the allocator cannot measure it, and otherwise 0. It exceeds the
+  // pool, so such work runs one at a time, and check_ceiling() watches it.
+  virtual size_t unmeasured_bytes() = 0;
 
  protected:
   ~MemoryGrant() = default;
 };
 
 // A run is charged what its thread has allocated. Without jemalloc that is unknown, so it is
-// charged at least its replies and what its caller reports.
+// charged at least its replies and what its caller reports, and a long run the whole budget.
 //
 // Use it only on the thread of the run.
 class RunMemory {
@@ -85,8 +88,13 @@ class RunMemory {
   }
   // Between these, the thread serves other clients. Many runs can pause, so all their memory
   // counts.
-  bool pause() { return check(0, 0); }
+  bool pause() {
+    note_long_work();
+    return check(0, 0);
+  }
   void resume() { meter_.begin_slice(); }
+  // It has used up a slice, or has handled thousands of elements.
+  void note_long_work() { unmeasured_ = grant_ != nullptr ? grant_->unmeasured_bytes() : 0; }
   size_t allocated_bytes() const { return meter_.bytes(); }
 
   // Later commands were merely pipelined behind the first, so they can wait for their own turn.
@@ -103,10 +111,11 @@ class RunMemory {
   bool check(size_t working, size_t free, size_t coming = 0) {
     meter_.count();
     const size_t all = std::max({replies_ + working, meter_.bytes() + coming, replies_ + free});
-    const size_t bytes = earlier_ + all - free;
+    const size_t measured = earlier_ + all - free;
+    const size_t bytes = std::max(measured, unmeasured_);
     if (bytes <= kSmallItemBytes || grant_ == nullptr || is_refused()) return !is_refused();
     if (bytes > covered_ && !grant_->cover(held_ + bytes, may_overdraw_)) {
-      wanted_ = 2 * bytes;
+      wanted_ = std::max(2 * measured, unmeasured_);
     } else {
       covered_ = std::max(covered_, bytes);
       wanted_ = grant_->check_ceiling(bytes, coming);
@@ -120,6 +129,7 @@ class RunMemory {
   bool may_overdraw_ = true;
   AllocationMeter meter_;
   size_t replies_ = 0;
+  size_t unmeasured_ = 0;
   size_t covered_ = 0;
   size_t wanted_ = 0;
 };
@@ -128,7 +138,9 @@ class RunMemory {
 // the run is void, so it does not matter which error the handler writes.
 inline constexpr size_t kElementsPerCheck = 4'096;
 inline bool may_go_on(RunMemory* memory) {
-  return memory == nullptr || memory->hold();
+  if (memory == nullptr) return true;
+  memory->note_long_work();
+  return memory->hold();
 }
 
 }  // namespace ram::resp

@@ -15,4 +15,5 @@ ram_folder(
         node_calls_test.cc output_limit_test.cc server_state_test.cc
         shard_router_test.cc shared_commits_test.cc direct_reads_test.cc
         send_results_test.cc client_memory_test.cc crowd_test.cc pipeline_bursts_test.cc
-        large_work_test.cc burst_test.cc pipeline_unconfirmed_test.cc pipeline_outages_test.cc)
+        large_work_test.cc burst_test.cc pipeline_unconfirmed_test.cc pipeline_outages_test.cc
+        parked_test.cc)

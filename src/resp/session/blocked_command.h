@@ -15,9 +15,11 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "base/clock.h"
+#include "resp/protocol/words.h"
 
 namespace ram::resp {
 
@@ -28,6 +30,16 @@ struct Interruption {
   std::string error{};      // the reply, unless it is empty
   bool is_leaving = false;  // this node stops, so the connection closes without a reply
 };
+
+// A bound on what a command keeps while it waits for `keys`, here and at the node. Each key has
+// entries in several indexes, which repeat the names of its table and group in `shared_bytes`.
+inline size_t bytes_of_waiting(Words words, size_t keys, size_t shared_bytes) {
+  constexpr size_t kBytesPerKey = 448;
+  constexpr size_t kCopiesOfWord = 4;
+  size_t bytes = keys * (kBytesPerKey + shared_bytes);
+  for (const std::string_view word : words) bytes += kCopiesOfWord * word.size();
+  return bytes;
+}
 
 class BlockedCommand {
  public:
@@ -49,6 +61,7 @@ class BlockedCommand {
     std::function<bool()> finish_without_waiting = nullptr;
     // Whether it had to wait, rather than being served at once. Null: it waits from the start.
     std::function<bool()> has_waited = nullptr;
+    size_t parked_bytes = 0;  // what Connection::try_block() has allowed
   };
 
   // `timeout` is the command's own, or empty if it has none.
@@ -71,6 +84,7 @@ class BlockedCommand {
   // Requires: waits_for_keys().
   const Transaction& request() const { return *handlers_.request; }
   bool has_waited() const { return !handlers_.has_waited || handlers_.has_waited(); }
+  size_t parked_bytes() const { return handlers_.parked_bytes; }
   void interrupt(const Interruption& how) const { handlers_.interrupt(how); }
 
   // When to cancel it, given that the input has ended by `now`; kNever: it ends by itself.

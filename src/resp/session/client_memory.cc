@@ -27,6 +27,7 @@ constexpr Duration kCeilingLookEvery = std::chrono::milliseconds(1);
 void ClientMemory::set_bounds(Bounds bounds) {
   const std::lock_guard lock(mutex_);
   bounds_ = bounds;
+  are_allocations_counted_.store(bounds.are_allocations_counted, std::memory_order_relaxed);
   serve(/*whole_line=*/true);
 }
 
@@ -140,6 +141,13 @@ size_t ClientMemory::Account::check_ceiling(size_t bytes, size_t coming) {
   purge_free_pages();
   if (bounds.resident_bytes() + coming <= bounds.ceiling) return 0;
   return of_others > bytes ? kWantsOthersMemory : kWantsMoreThanRoom;
+}
+
+size_t ClientMemory::Account::unmeasured_bytes() {
+  if (memory_.are_allocations_counted_.load(std::memory_order_relaxed)) return 0;
+  const std::lock_guard lock(memory_.mutex_);
+  // A closed account cannot become the first, and its script must still be applied.
+  return is_closed_ ? 0 : memory_.bounds_.pool + 1;
 }
 
 void ClientMemory::Account::wait_for(size_t bytes) {

@@ -38,6 +38,7 @@ class ClientMemory {
     // Above this resident size, the first's unfinished work is refused. 0: never.
     size_t ceiling = 0;
     uint64_t (*resident_bytes)() = nullptr;
+    bool are_allocations_counted = true;
   };
   // The bytes for which somebody has waited so long that stalled clients must make way.
   struct Need {
@@ -69,9 +70,10 @@ class ClientMemory {
   void remove_borrower(Account& account);
 
   const Clock& clock_;
-  // Both are written under the mutex. Fronts read them in each turn.
+  // These are written under the mutex. Fronts read them in each turn.
   alignas(128) std::atomic<size_t> granted_ = 0;
   std::atomic<bool> has_line_ = false;
+  std::atomic<bool> are_allocations_counted_ = true;  // relaxed: it only spares long work the mutex
 
   alignas(128) std::mutex mutex_;
   Bounds bounds_;
@@ -99,6 +101,7 @@ class ClientMemory::Account final : public MemoryGrant {
   size_t granted() const { return granted_.load(std::memory_order_relaxed); }
   bool cover(size_t bytes, bool may_overdraw) override;
   size_t check_ceiling(size_t bytes, size_t coming) override;
+  size_t unmeasured_bytes() override;
   // Joins the line for a grant of `bytes` in total. Requires: verdict() is not kWaits.
   void wait_for(size_t bytes);
   // Leaves the line with kRefused, unless it has been served.

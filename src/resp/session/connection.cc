@@ -59,6 +59,7 @@ Connection::~Connection() {
   front_.calls().forget(caller_);
   front_.memory().count_unread(count_, 0);
   front_.memory().count_buffered(count_, 0);
+  front_.memory().count_parked(count_, 0);
   account_->close();
 }
 
@@ -174,9 +175,13 @@ void Connection::flush() {
     }
     if (gone_) return;
   }
-  if (front_.memory().has_many_clients() && pipeline_.empty() && input_.size() == 0) {
-    input_.release();
-    output_.release_memory();
+  if (front_.memory().has_many_clients()) {
+    if (pipeline_.empty() && input_.size() == 0) {
+      input_.release();
+      output_.release_memory();
+    } else if (pipeline_.is_blocked()) {
+      trim_blocked_buffers();
+    }
   }
   if (pipeline_.empty() && (stopped_ || (ended_ && !pipeline_.is_stalled()))) closing_ = true;
   if (closing_) {
@@ -253,6 +258,7 @@ void Connection::sweep(Instant now) {
     pipeline_.release_memory();
     output_.release_memory();
   }
+  if (pipeline_.is_blocked() && now - client_.active_at > kIdle) trim_blocked_buffers();
 }
 
 // ---- rights ----

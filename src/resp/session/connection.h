@@ -125,6 +125,12 @@ class Connection final : public Subscriber {
   Verdict ask_for_memory(size_t more);
   // The same for the repeat of a run, which then finds the memory in grant().
   Verdict ask_for_run(size_t more);
+  // Whether its oldest command may keep `more` for ever. If so, that is counted from now on.
+  bool try_park(size_t more);
+  // The same for a blocked command, which also keeps the requests behind it.
+  bool try_block(size_t more);
+  // For work whose memory cannot be measured: its grant stays until the command has its reply.
+  void keep_unmeasured_grant();
   const std::shared_ptr<ClientMemory::Account>& grant() const { return account_; }
   // In between, a worker may raise that grant, and the job's replies are counted nowhere else.
   void begin_job() { has_job_ = true; }
@@ -230,11 +236,14 @@ class Connection final : public Subscriber {
 
   // connection_memory.cc
   size_t request_bytes() const;
+  size_t parked_bytes() const;
+  size_t parked_input_bytes() const;
   size_t ungranted_bytes_max() const;
   void count_large_holdings();
   void look_at_progress(Instant now);
   void judge_pace(Instant now);
   void trim_buffers();
+  void trim_blocked_buffers();
 
   // connection_input.cc
   void update_reading() {

@@ -44,8 +44,20 @@ size_t Connection::unread_bytes() const {
 }
 
 size_t Connection::request_bytes() const {
-  const size_t transaction = client_.transaction != nullptr ? client_.transaction->bytes : 0;
+  const size_t transaction =
+      client_.transaction != nullptr ? client_.transaction->queued_bytes() : 0;
   return pipeline_.charged_bytes() + kCopiesOfRequest * (pipeline_.admitted_bytes() + transaction);
+}
+
+size_t Connection::parked_bytes() const {
+  const BlockedCommand* const blocked = pipeline_.blocked();
+  return pipeline_.watched_bytes() +
+         (blocked != nullptr ? blocked->parked_bytes() + parked_input_bytes() : 0);
+}
+
+// Its block has up to twice its size. Beyond the small buffers, it counts as buffered.
+size_t Connection::parked_input_bytes() const {
+  return std::min(2 * pipeline_.following_bytes(), connection_memory::kSmallBuffersBytes);
 }
 
 size_t Connection::held_bytes() const {
@@ -61,12 +73,14 @@ void Connection::count_memory() {
   const bool may_share = unread > output_.size();  // only the wire has shared bytes
   front_.memory().count_unread(count_, may_share ? unread - shared_bytes() : unread);
   const size_t bytes = count_.unread + input_.capacity() + request_bytes();
-  if (bytes > kSmallItemBytes || (count_.buffered | account_->granted()) != 0) [[unlikely]] {
+  if (bytes > kSmallItemBytes || (count_.buffered | count_.parked | account_->granted()) != 0)
+      [[unlikely]] {
     count_large_holdings();
   }
 }
 
 [[gnu::noinline]] void Connection::count_large_holdings() {
+  front_.memory().count_parked(count_, parked_bytes());
   if (evicted_) return front_.memory().count_buffered(count_, 0);
   const size_t held = held_bytes();
   if (account_->granted() > 0 && !is_in_line_ && !has_job_) {
@@ -110,6 +124,20 @@ Verdict Connection::ask_for_run(size_t more) {
   // A run cannot use the window, which promises nothing for later.
   if (more == 0 || account_->granted() >= held_bytes() + more) return Verdict::kGranted;
   return wait_for_memory(more);
+}
+
+bool Connection::try_park(size_t more) {
+  return front_.memory().try_park(count_, pipeline_.watched_bytes() + more);
+}
+
+bool Connection::try_block(size_t more) {
+  return try_park(more + parked_input_bytes());
+}
+
+void Connection::keep_unmeasured_grant() {
+  if (account_->unmeasured_bytes() == 0) return;
+  reserved_ = account_->granted();
+  reserved_for_ = pipeline_.position();
 }
 
 void Connection::end_job() {
@@ -191,6 +219,7 @@ Connection::Holding Connection::review_memory(Instant now) {
   if (evicted_) return {};
   look_at_progress(now);
   pipeline_.drop_estimate_if_blocked();
+  front_.memory().count_parked(count_, parked_bytes());
   if (account_->granted() > 0) judge_pace(now);
   if (has_borrowed_) review_loan(now);
   if (front_.memory().window() <= connection_memory::kSmallBuffersBytes) trim_buffers();
@@ -220,6 +249,12 @@ void Connection::trim_buffers() {
   if (pipeline_.admitted_bytes() == 0 && stretch_ == 0) input_.shrink();
   if (pipeline_.empty() && pipeline_.capacity_bytes() > kWindowBytesMin) pipeline_.release_memory();
   if (output_.spare_bytes() > kWindowBytesMin) output_.release_memory();
+}
+
+[[gnu::noinline]] void Connection::trim_blocked_buffers() {
+  if (input_.size() <= kSmallItemBytes) input_.shrink_to_fit();
+  pipeline_.release_memory();
+  output_.release_memory();
 }
 
 bool Connection::give_back_memory(const Holding& holding) {

@@ -168,6 +168,7 @@ bool Execution::run_control(const Deferred& command, std::string& reply) {
 }
 
 void Execution::yield() {
+  connection_.keep_unmeasured_grant();
   front_.again(connection_);
 }
 

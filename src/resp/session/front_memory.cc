@@ -3,6 +3,7 @@
 #include <chrono>
 #include <functional>
 #include <tuple>
+#include <utility>
 
 #include "api/server_port.h"
 #include "resp/session/connection.h"
@@ -56,6 +57,11 @@ size_t own_memory(const FrontOptions& options) {
   const uint64_t limit = options.memory_shared_for == 0 ? UINT64_MAX : options.memory_shared_for;
   const size_t data = std::min(limit, largest_limit(options.memory_room)) / 4 * 5;
   return minus(usable_room(options), data + kProgramBytes);
+}
+
+// The other half stays for the clients' running commands, and for the log.
+size_t parked_bytes_max(const FrontOptions& options) {
+  return std::max(own_memory(options), share_of(options)) / 2;
 }
 
 ClientBudget divide(size_t share, size_t bytes) {
@@ -116,7 +122,8 @@ FrontMemory::FrontMemory(ServerState& server, const FrontOptions& options, const
       connections_(connections),
       all_(server.totals().buffered_bytes),
       lent_(server.totals().lent_bytes),
-      sockets_(server.totals().socket_bytes) {}
+      sockets_(server.totals().socket_bytes),
+      parked_(server.totals().parked_bytes) {}
 
 // Sockets fill after the grants were made, so a measurement would see them too late.
 void FrontMemory::adopt(const ClientBudget& budget) {
@@ -124,7 +131,9 @@ void FrontMemory::adopt(const ClientBudget& budget) {
   const size_t clients = connections_.size() * server_.front_count();
   const size_t unasked = std::min(clients, here::kConnectionsInRoom) * here::kUnaskedBytes;
   const size_t lent = lent_.published() + lent_.others();
-  const size_t own = here::own_memory(options_) + lent;
+  parked_.refresh();
+  const size_t own =
+      here::minus(here::own_memory(options_), parked_.published() + parked_.others()) + lent;
   const ClientBudget most = here::divide(budget.share, here::minus(own, unasked));
   budget_ = budget;
   budget_.for_speed = std::min(budget.for_speed, most.for_speed);
@@ -135,7 +144,8 @@ void FrontMemory::adopt(const ClientBudget& budget) {
                       .lendable = budget_.lendable,
                       .overdraft_max = budget_.overdraft_max,
                       .ceiling = here::usable_room(options_),
-                      .resident_bytes = options_.resident_bytes});
+                      .resident_bytes = options_.resident_bytes,
+                      .are_allocations_counted = options_.are_allocations_counted});
   update_window();
   count_clients();
 }
@@ -165,6 +175,21 @@ void FrontMemory::count_buffered(Count& count, size_t bytes) {
   all_.refresh();
   is_active_ |= all_.published() > 0;
   update_window();
+}
+
+void FrontMemory::count_parked(Count& count, size_t bytes) {
+  const size_t before = std::exchange(count.parked, front_memory::minus(bytes, kSmallParkedBytes));
+  parked_.publish(parked_.published() - before + count.parked);
+}
+
+bool FrontMemory::try_park(Count& count, size_t bytes) {
+  if (const size_t more = front_memory::minus(bytes, kSmallParkedBytes + count.parked); more > 0) {
+    parked_.refresh();
+    const size_t all = parked_.published() + parked_.others();
+    if (all + more > front_memory::parked_bytes_max(options_)) return false;
+  }
+  count_parked(count, bytes);
+  return true;
 }
 
 void FrontMemory::on_added() {

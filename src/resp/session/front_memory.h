@@ -5,6 +5,9 @@
 // buffers, through a *window* that shrinks as the clients hold more. The rest is the pool of
 // client_memory.h. Free memory is measured, so holders that no account names shrink both.
 //
+// A blocked command or a WATCH is *parked*: it can hold its memory for ever. So it gets no grant,
+// for which others would wait. It is counted, and refused at once if too much is parked.
+//
 // Loop thread only.
 #pragma once
 
@@ -12,6 +15,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <string_view>
 #include <vector>
 
 #include "base/clock.h"
@@ -26,6 +30,11 @@ class Connection;
 class ServerState;
 
 inline constexpr size_t kWindowBytesMin = size_t{16} << 10U;
+// Every connection may park this much, which is enough for a few keys. No account counts it.
+inline constexpr size_t kSmallParkedBytes = size_t{3} << 10U;
+inline constexpr std::string_view kTooMuchParked =
+    "TRYAGAIN blocked commands and watched keys hold all the memory that this node has for them; "
+    "name fewer keys, use another node, or give the node more memory";
 
 // What the clients of a server may hold, given what was measured.
 struct ClientBudget {
@@ -57,6 +66,7 @@ class FrontMemory {
   struct Count {
     size_t unread = 0;    // of its replies
     size_t buffered = 0;  // of all that it holds beyond its grant and its small buffers
+    size_t parked = 0;    // beyond kSmallParkedBytes
   };
 
   // The references outlive this. `channels` counts the messages that connections share.
@@ -81,6 +91,10 @@ class FrontMemory {
     count.unread = bytes;
   }
   void count_buffered(Count& count, size_t bytes);
+  // `bytes` is all that the connection has parked.
+  void count_parked(Count& count, size_t bytes);
+  // The same, unless that would exceed the bound for all clients.
+  bool try_park(Count& count, size_t bytes);
   // The connection is run when its account has a verdict.
   void add_waiter(Connection& connection) { waiters_.push_back(&connection); }
   void on_added();
@@ -125,6 +139,7 @@ class FrontMemory {
   SharedTotal::Part all_;  // of buffered bytes
   SharedTotal::Part lent_;
   SharedTotal::Part sockets_;
+  SharedTotal::Part parked_;
   // Each comes at that time, or earlier at that size.
   Instant next_review_{};
   size_t review_at_bytes_ = 0;  // of buffered()

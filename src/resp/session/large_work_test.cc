@@ -154,6 +154,57 @@ TEST_F(Ceiling, StopsAScriptThatIgnoresErrors) {
       request({"EVAL", "redis.call('SET', 'c', 1) pcall(string.rep, 'x', 9000000) return 1", "0"}));
 }
 
+// The pool is 2 MiB, as above. These commands have short replies, and much working memory.
+class UnmeasuredWork : public FrontTest {
+ protected:
+  static constexpr size_t kRoom = 32 * kMiB;
+
+  static FrontOptions options() {
+    FrontOptions options{.all_unread_bytes_max = 3 * kMiB / 2};
+    options.keys_per_turn = 100;
+    options.memory_room = kRoom;
+    options.resident_bytes = [] { return resident.load(); };
+    options.are_allocations_counted = false;
+    return options;
+  }
+  UnmeasuredWork() : FrontTest(options()) {
+    resident = kRoom / 4;
+    fake_node().lease = true;
+    std::string members;
+    for (int i = 0; i < 1'000; ++i) members.append(" 1 ").append(std::to_string(i));
+    ask("ZADD a" + members + "\r\nZADD b" + members);
+  }
+
+  const std::string read_ = "ZUNION 2 a b\r\n";
+  const std::string transaction_ = "MULTI\r\n" + read_ + "EXEC\r\n";
+};
+
+TEST_F(UnmeasuredWork, LongCommandsTakeTurnsAndShortOnesDoNotWait) {
+  for (const std::string& command : {read_, transaction_}) {
+    const std::string expected = ask(connect(), command);
+    const std::vector<TestClient*> clients = {&connect(), &connect(), &connect()};
+    for (TestClient* const client : clients) client->type(command);
+    for (int turn = 0; turn < 4; ++turn) front_->turn();
+    EXPECT_EQ(front_->report().clients_waiting_for_memory, 2U) << "they run side by side";
+    TestClient& other = connect();
+    other.type("ZRANGE a 0 0\r\n");
+    front_->turn();
+    EXPECT_EQ(other.replies(), "*1\r\n$1\r\n0\r\n");
+    settle();
+    for (TestClient* const client : clients) EXPECT_EQ(client->replies(), expected);
+    EXPECT_EQ(server_->client_memory().granted(), 0U);
+  }
+}
+
+TEST_F(UnmeasuredWork, TheCeilingStopsIt) {
+  resident = kRoom;
+  for (const std::string& command : {read_, transaction_}) {
+    clock_.pass(std::chrono::milliseconds(1));
+    EXPECT_NE(ask(connect(), command).find("-OOM this command needs more"), std::string::npos)
+        << "it passes the ceiling";
+  }
+}
+
 }  // namespace large_work_test
 }  // namespace
 }  // namespace ram::resp

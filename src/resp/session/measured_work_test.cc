@@ -55,6 +55,10 @@ class MeasuredWork : public FrontTest {
   TestClient& client_ = connect();
 };
 
+TEST_F(MeasuredWork, IsFoundToBePossible) {
+  EXPECT_TRUE(are_allocations_counted());
+}
+
 TEST_F(MeasuredWork, OfALongRead) {
   expect_refusal("ZUNION 2 a b\r\n");
 }

@@ -137,6 +137,8 @@ struct FrontOptions {
   // That of the process (base/memory_room.h), if the server has it to itself; otherwise 0.
   uint64_t memory_room = 0;
   uint64_t (*resident_bytes)() = resp::resident_bytes;
+  // False: the allocator cannot tell what a command takes, so long commands take turns.
+  bool are_allocations_counted = true;
   // As in ProcessMemory. `memory_room` follows it within a second.
   const std::atomic<uint64_t>* current_room = nullptr;
   // Sets the limits on unread replies and waiting writes to their shares of that room, for this

@@ -120,6 +120,12 @@ class Pipeline {
   size_t capacity_bytes() const {
     return queue_.capacity_bytes() + words_.capacity_bytes() + arguments_.capacity_bytes();
   }
+  // What the client's watched keys take, including those of a WATCH that takes several turns.
+  size_t watched_bytes() const;
+  // The input behind the command that is being started, or that runs alone.
+  size_t following_bytes() const {
+    return unparsed_bytes() - (queue_.empty() && held_ ? parser_.size() : 0);
+  }
   // Whether it waits for the client to finish a large request or transaction.
   bool has_unfinished_request() const;
   void keep_only_received();
@@ -160,6 +166,7 @@ class Pipeline {
   void block(std::unique_ptr<BlockedCommand> command);
   // Null: the first command is not blocked.
   BlockedCommand* blocked() { return blocked_.get(); }
+  const BlockedCommand* blocked() const { return blocked_.get(); }
   bool is_blocked() const { return blocked_ != nullptr; }
   // Ends the blocked command; only WAIT gets a reply. The caller must close the connection.
   void cancel_blocked();
@@ -182,7 +189,7 @@ class Pipeline {
   // Call it when something that a RequestContext holds may change before the next request.
   void invalidate_context() { is_context_stale_ = true; }
   void set_limits(const Parser::Limits& limits) { parser_.set_limits(limits); }
-  // Requires: empty().
+  // Requires: empty() or is_blocked(), and run() is not running.
   void release_memory();
 
  private:
@@ -290,6 +297,8 @@ class Pipeline {
   bool may_receive(size_t bytes);
   Verdict admit_request(const Command& command, Words words);
   void charge_last(size_t request_bytes);
+  // For a WATCH that is about to run. False: its keys do not fit.
+  bool park_watch(const Queued& watch);
   bool resume_scripts(Queued& queued);
   // For a read with `reply_bytes` so far. Returns 0, or what its next run should ask for.
   size_t hold_paused_read(size_t reply_bytes);
@@ -429,6 +438,7 @@ class Pipeline {
   std::string outage_error_;  // the line that is held back, or that has stopped the burst
   size_t admitted_ = 0;
   size_t charged_ = 0;
+  size_t watched_after_ = 0;  // watched_bytes() once the latest WATCH has run
   std::unique_ptr<DeferredScripts> deferred_scripts_;  // of the call at the front
 
   Fifo<Queued> queue_;

@@ -58,7 +58,7 @@ Burst::Oldest Pipeline::oldest_request() const {
   if (!queue_.empty()) return queue_[0].exclusive ? kExclusive : kPipelined;
   const Transaction* const transaction = client_.transaction.get();
   const bool is_small = held_ && parser_.size() <= kSmallItemBytes &&
-                        (transaction == nullptr || transaction->bytes <= kSmallItemBytes);
+                        (transaction == nullptr || transaction->queued_bytes() <= kSmallItemBytes);
   return is_small ? kSmall : kUpload;
 }
 
@@ -149,13 +149,12 @@ Burst::Behind Pipeline::writes_behind(size_t first) {
 }
 
 Burst::Failure Pipeline::burst_failure(size_t first_behind) {
-  const size_t waiting = unparsed_bytes() + connection_.kernel_input_bytes();
-  const size_t own = queue_.empty() && held_ ? parser_.size() : 0;
+  const size_t unread = connection_.kernel_input_bytes();
   return {.behind = writes_behind(first_behind),
-          .received_bytes = parsed_ + waiting,
+          .received_bytes = input_.end() + unread,
           // The rest of an open transaction fails with this command.
-          .is_followed_by_much =
-              waiting > own + kSmallItemBytes && !(queue_.empty() && client_.in_multi())};
+          .is_followed_by_much = following_bytes() + unread > kSmallItemBytes &&
+                                 !(queue_.empty() && client_.in_multi())};
 }
 
 void Pipeline::note_script_replies(const Transaction& scripts,

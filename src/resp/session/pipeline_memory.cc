@@ -65,11 +65,10 @@ Verdict Pipeline::admit(size_t bytes) {
   }
   const Transaction* const transaction = client_.transaction.get();
   const bool is_queued = client_.in_multi() && !command.has(kUnqueued);
-  if ((is_queued || command.has(kGuardsExec)) && transaction != nullptr &&
-      transaction->bytes > kSmallItemBytes) {
+  if (is_queued && transaction->queued_bytes() > kSmallItemBytes) {
     // The transaction is one large request, however small its parts are.
     const size_t more = parser_.size() - std::min(parser_.size(), admitted_);
-    if (kCopiesOfRequest * transaction->bytes > front_.memory().window()) {
+    if (kCopiesOfRequest * transaction->queued_bytes() > front_.memory().window()) {
       if (!queue_.empty()) return Verdict::kWaits;
       const Verdict verdict = ask_for_request(more);
       if (verdict != Verdict::kGranted) return verdict;
@@ -92,7 +91,8 @@ Verdict Pipeline::admit(size_t bytes) {
 
 bool Pipeline::has_unfinished_request() const {
   if (!queue_.empty()) return false;
-  return (client_.transaction != nullptr && client_.transaction->bytes > kSmallItemBytes) ||
+  return (client_.transaction != nullptr &&
+          client_.transaction->queued_bytes() > kSmallItemBytes) ||
          is_receiving();
 }
 
@@ -110,7 +110,8 @@ void Pipeline::keep_only_received() {
 
 bool Pipeline::abandon_request() {
   if (!has_unfinished_request()) return false;
-  const bool has_transaction = client_.transaction != nullptr && client_.transaction->bytes > 0;
+  const bool has_transaction =
+      client_.transaction != nullptr && client_.transaction->queued_bytes() > 0;
   if (has_transaction) client_.transaction->abandon();
   if (!is_receiving() || !parser_.abandon(unparsed())) return has_transaction;
   admitted_ = 0;
@@ -128,13 +129,37 @@ void Pipeline::charge_last(size_t request_bytes) {
   charged_ += kCopiesOfRequest * request_bytes;
 }
 
+// ---- watched keys ----
+
+// A key is in the transaction, among the absent keys, and later in the conditions of the commit.
+size_t Pipeline::watched_bytes() const {
+  if (slow_ != nullptr && queue_[0].command->has(kGuardsExec)) return watched_after_;
+  return client_.transaction != nullptr ? kCopiesOfRequest * client_.transaction->watch_bytes : 0;
+}
+
+[[gnu::noinline]] bool Pipeline::park_watch(const Queued& watch) {
+  size_t more = 0;
+  for (const std::string_view key : words_of(watch).subspan(1)) {
+    more += kCopiesOfRequest * Transaction::bytes_of_watch(client_.table, key);
+  }
+  watched_after_ = watched_bytes() + more;
+  return connection_.try_park(more);
+}
+
 // ---- reads ----
 
 size_t Pipeline::hold_paused_read(size_t reply_bytes) {
   slow_->meter.count();
-  const size_t bytes = std::max(reply_bytes, slow_->meter.bytes());
+  const size_t measured = std::max(reply_bytes, slow_->meter.bytes());
+  const size_t unmeasured = connection_.grant()->unmeasured_bytes();
+  if (unmeasured > 0) {
+    connection_.count_memory();  // ends the turn of its previous read
+    if (!connection_.grant()->cover(unmeasured, /*may_overdraw=*/true)) return unmeasured;
+    connection_.keep_unmeasured_grant();
+  }
+  const size_t bytes = std::max(measured, unmeasured);
   if (bytes <= kSmallItemBytes) return 0;
-  if (!connection_.may_keep_reply(slow_->progress.pieces)) return 2 * bytes;
+  if (!connection_.may_keep_reply(slow_->progress.pieces)) return 2 * measured;
   slow_->meter.count();  // the last piece may have been trimmed
   return connection_.grant()->check_ceiling(bytes, /*coming=*/0);
 }

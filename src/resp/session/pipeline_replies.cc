@@ -193,6 +193,12 @@ bool Pipeline::answer_read(Queued& read, std::optional<Taken>& taken) {
       return false;
     }
   }
+  if (read.command->has(kGuardsExec) && slow_ == nullptr && !park_watch(read)) [[unlikely]] {
+    return reply([](Reply& to) {
+      to.error(kTooMuchParked);
+      return true;
+    });
+  }
   // A read of many keys or much data takes several turns, and keeps its snapshot throughout.
   // Commands that conflict with it wait.
   const bool own_moment =

@@ -45,6 +45,7 @@ class ServerState {
     SharedTotal buffered_bytes;
     SharedTotal lent_bytes;
     SharedTotal socket_bytes;
+    SharedTotal parked_bytes;  // as in FrontMemory::Count
     SharedTotal waiting_commands;
     SharedTotal writing_bytes;
     SharedTotal commands_per_second;
