@@ -390,6 +390,58 @@ class Dump(unittest.TestCase):
             self.assertEqual(self.file.lstat().st_mode, 0o100600)
             self.assertEqual(other.read_text(encoding="ascii"), "not a dump")
 
+    def test_a_redirected_dump_is_hidden_from_other_users(self):
+        node = self.one_node()
+        self.file.touch()
+        for before, after in ((0o644, 0o600), (0o666, 0o600), (0o640, 0o640)):
+            self.file.chmod(before)
+            self.dump(node)
+            self.assertEqual(self.file.stat().st_mode & 0o777, after)
+
+    def dump_of_size(self, node, size, *flags, code=0):
+        """What a job says that overwrites one file, when the data has about `size` bytes."""
+        node.ask("SET", "k", random.randbytes(size))
+        return self.ram("dump", f"127.0.0.1:{node.client_port}", "--output", self.file, *flags,
+                        code=code)
+
+    def test_a_job_that_overwrites_one_file_keeps_the_backup_of_a_lost_cluster(self):
+        kept = self.file.with_name("dump.ram.kept")
+        for form in ("ram", "rdb"):
+            lost, new = self.one_node("lost"), self.one_node("new")
+            for size in (10_000, 15_000, 8_000):
+                self.assertEqual(self.dump_of_size(lost, size, "--format", form), "")
+            self.assertFalse(kept.exists())
+            self.assertIn(f"kept as {kept}", self.dump_of_size(new, 0, "--format", form))
+            self.assertLess(self.file.stat().st_size, 1_000)
+            self.assertEqual(self.dump_of_size(new, 0, "--format", form), "")
+            self.load(new, file=kept)
+            self.assertEqual(new.ask("GET", "k"), lost.ask("GET", "k"))
+            kept.unlink()
+
+    def test_a_kept_dump_gives_way_to_a_larger_one_or_after_a_week(self):
+        node = self.one_node()
+        kept = self.file.with_name("dump.ram.kept")
+        for days, size, thousands_kept in ((0, 20_000, 50), (6, 20_000, 50), (8, 20_000, 20),
+                                           (0, 70_000, 70)):
+            kept.unlink(missing_ok=True)
+            self.file.unlink(missing_ok=True)
+            kept.write_bytes(b"x" * 50_000)
+            os.utime(kept, (time.time() - days * 86_400,) * 2)
+            self.dump_of_size(node, size)
+            self.assertIn(str(kept), self.dump_of_size(node, 0))
+            self.assertEqual(kept.stat().st_size // 1_000, thousands_kept)
+            self.assertLess(self.file.stat().st_size, 1_000)
+
+    def test_a_backup_that_cannot_be_kept_is_not_replaced(self):
+        node = self.one_node()
+        self.dump_of_size(node, 20_000)
+        before = self.file.read_bytes()
+        self.file.with_name("dump.ram.kept").mkdir()
+        self.assertIn("move it away", self.dump_of_size(node, 0, code=1))
+        self.assertEqual(self.file.read_bytes(), before)
+        self.file.rename(self.file.with_name("moved"))
+        self.dump_of_size(node, 0)
+
     def test_the_first_format_is_read_for_ever(self):
         target = self.one_node()
         self.load(target, file=HERE / "dump-1.ram")

@@ -31,6 +31,7 @@
 #include "cli/common/interrupt.h"
 #include "cli/common/progress.h"
 #include "cli/common/verb.h"
+#include "cli/common/wall_clock.h"
 #include "cli/load/load_shards.h"
 #include "options/units.h"
 #include "resp/protocol/dump_format.h"
@@ -58,6 +59,46 @@ Status cannot_write(const std::string& what) {
   return Status::unavailable("cannot write " + what + ": " + std::strerror(errno));
 }
 
+// A shell creates the file of `ram dump > FILE` with the user's umask, which is usually 022.
+void hide_from_other_users(int file) {
+  struct stat status {};
+  if (fstat(file, &status) != 0 || !S_ISREG(status.st_mode) || (status.st_mode & S_IROTH) == 0) {
+    return;
+  }
+  if (fchmod(file, S_IRUSR | S_IWUSR) == 0) return;
+  note("dump", std::string("every user can read the output file, and its mode cannot be changed: ") +
+                   std::strerror(errno) +
+                   "; a dump has all data and the password hashes, so use --output FILE instead");
+}
+
+// Links the file `name` as NAME.kept if a dump of under half its size is about to replace it. The
+// cluster may have lost its data, and that file may be the only backup. A refusal would stop a
+// scheduled job for good, also where the data has shrunk on purpose.
+Status keep_if_much_larger(const std::string& name, uint64_t new_bytes) {
+  constexpr std::chrono::milliseconds kProtectedFor = std::chrono::weeks(1);
+  struct stat old {};
+  if (lstat(name.c_str(), &old) != 0 || !S_ISREG(old.st_mode)) return {};
+  const auto old_bytes = static_cast<uint64_t>(old.st_size);
+  if (2 * new_bytes >= old_bytes) return {};
+  const std::string kept = name + ".kept";
+  const std::string shrunk = "the new dump has " + format_size(new_bytes) + ", and the old " +
+                             name + " has " + format_size(old_bytes);
+  struct stat earlier {};
+  if (lstat(kept.c_str(), &earlier) == 0 && earlier.st_size > old.st_size &&
+      earlier.st_mtime > (wall_ms() - kProtectedFor.count()) / 1000) {
+    note("dump", shrunk + "; if data was lost, restore " + kept + ", which is larger than both");
+    return {};
+  }
+  (void)unlink(kept.c_str());
+  // Some file systems have no hard links.
+  if (link(name.c_str(), kept.c_str()) != 0 && std::rename(name.c_str(), kept.c_str()) != 0) {
+    return Status::unavailable(shrunk + ", but it cannot be kept as " + kept + ": " +
+                               std::strerror(errno) + "; move it away, and dump again");
+  }
+  note("dump", shrunk + ", so that is kept as " + kept + "; if data was lost, restore it");
+  return {};
+}
+
 // Standard output, or a file that gets its final name only when it is complete.
 class DumpFile {
  public:
@@ -72,6 +113,7 @@ class DumpFile {
   Status open() {
     if (name_.empty()) {
       file_ = STDOUT_FILENO;
+      hide_from_other_users(file_);
       return {};
     }
     struct stat there {};
@@ -105,9 +147,11 @@ class DumpFile {
   }
   Status finish() {
     if (name_.empty()) return {};
-    if (fsync(file_) != 0 || std::rename(part_.c_str(), name_.c_str()) != 0) {
-      return cannot_write(name_);
-    }
+    struct stat written {};
+    if (fsync(file_) != 0 || fstat(file_, &written) != 0) return cannot_write(name_);
+    const auto bytes = static_cast<uint64_t>(written.st_size);
+    if (Status kept = keep_if_much_larger(name_, bytes); !kept.ok()) return kept;
+    if (std::rename(part_.c_str(), name_.c_str()) != 0) return cannot_write(name_);
     close(std::exchange(file_, -1));
     return sync_name();
   }
@@ -338,7 +382,8 @@ Verb add_dump(CLI::App& ram) {
   add_credentials(*app, flags->credentials);
   app->add_option("-o,--output", flags->output,
                   "Write to this file instead of standard output. The file\n"
-                  "appears only when the dump is complete")
+                  "appears only when the dump is complete. An old one of over\n"
+                  "twice the size is kept as FILE.kept")
       ->check(check_not_empty)
       ->type_name("FILE");
   app->add_flag("--stale", flags->stale,
