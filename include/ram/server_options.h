@@ -71,8 +71,9 @@ struct ServerOptions : NodeOptions {
   // Use kLeader for clients that expect one master. Set it on every node that has a port for
   // clients.
   RedisRoles redis_roles = RedisRoles::kMaster;
-  // With tls_cert, http_listen speaks HTTPS too. This leaves plain HTTP only /health and /ready.
-  bool https_only = false;
+  // With tls_cert, http_listen speaks HTTPS too, and this refuses plain HTTP from other machines,
+  // except for /health and /ready. It has no effect without tls_cert.
+  bool https_only = true;
 };
 
 }  // namespace ram

@@ -271,8 +271,8 @@ Result<std::unique_ptr<Server>> Server::start(Node& node, resp::Server& front,
   std::string line = "page, metrics and probes at http://" + inside->address;
   if (inside->gateway) {
     if (Status status = inside->gateway->start(); !status.ok()) return status;
-    line +=
-        (options.https_only ? " (probes only) and https://" : " and https://") + inside->address;
+    line += " and https://" + inside->address;
+    if (options.https_only) line += "; other machines need HTTPS, except for the probes";
   }
   inside->log.info(line);
   return std::unique_ptr<Server>(new Server(std::move(inside)));

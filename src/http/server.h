@@ -25,7 +25,7 @@ struct ServerOptions {
   SiteOptions site;
   // HOST:PORT that the pages of other nodes link to; empty: derived from `listen`.
   std::string advertise;
-  // Plain HTTP gets only /health and /ready. Requires: the front has a certificate.
+  // If the front has a certificate, plain HTTP from other machines gets only /health and /ready.
   bool https_only = false;
   // Receives log lines, on the server's own threads. If it is empty, nothing is logged.
   std::function<void(Severity, std::string_view)> log;

@@ -201,8 +201,11 @@ Answer Site::answer(const Request& request) {
     answer.headers["Allow"] = is_probe ? "GET, HEAD, OPTIONS" : "GET, HEAD";
     return answer;
   }
-  if (request.lacks_tls && !is_probe) {
-    return one_line(403, "this node has --https-only; use https:// with the same address");
+  // A proxy on this machine may end TLS itself, so its headers do not matter here.
+  if (request.lacks_tls && !is_probe && !request.is_near) {
+    return one_line(403,
+                    "this node has a certificate, so it takes no password over plain HTTP; use "
+                    "https:// with the same address, or start the node with --https-only=false");
   }
   Visit visit{request, nullptr};
   if (std::optional<Answer> refusal = is_probe ? std::nullopt : refuse_unauthorized(visit)) {

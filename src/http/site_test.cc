@@ -77,8 +77,10 @@ TEST_F(SiteTest, ProbesAnswerOptionsAndNeedNoTls) {
   for (const Site::Page& page : Site::pages()) {
     EXPECT_EQ(site_->answer({.method = "OPTIONS", .path = page.path}).code,
               page.is_for_anybody ? 200 : 405);
-    EXPECT_EQ(site_->answer({.method = "GET", .path = page.path, .lacks_tls = true}).code,
-              page.is_for_anybody ? 200 : 403);
+    const Answer plain =
+        site_->answer({.method = "GET", .path = page.path, .is_near = false, .lacks_tls = true});
+    EXPECT_EQ(plain.code, page.is_for_anybody ? 200 : 403);
+    EXPECT_EQ(plain.body.find("https://") == std::string::npos, page.is_for_anybody);
   }
 }
 

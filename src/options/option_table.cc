@@ -167,11 +167,12 @@ constexpr OptionRow kRows[] = {
      ""},
     {"http-data", kSecurity, &ServeOptions::http_data, "",
      "Show keys and values on the web page to other machines, too.\n"
-     "Use it with --https-only",
+     "Use it with --tls-cert",
      ""},
     {"https-only", kSecurity, &ServeOptions::https_only, "",
-     "With --tls-cert, the web page speaks HTTPS too. This refuses\n"
-     "plain HTTP, except for /health and /ready",
+     "With --tls-cert, refuse plain HTTP from other machines,\n"
+     "except for /health and /ready. On by default;\n"
+     "--https-only=false turns it off",
      ""},
     {"insecure", kSecurity, &NodeOptions::insecure, "",
      "Trust everyone who can reach this node: peers and clients\n"

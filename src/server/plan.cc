@@ -161,11 +161,6 @@ Result<std::string> check_tls(const resp::ServerOptions& front) {
 Status check_parts(const Plan& plan) {
   if (Status bad = resp::Server::check(plan.front); !bad.ok()) return bad;
   if (Status bad = check_tls(plan.front).status(); !bad.ok()) return bad;
-  if (plan.page.https_only && (plan.page.listen.empty() || plan.front.tls.certificate.empty())) {
-    return Status::invalid(
-        "--https-only: HTTPS needs a port and a certificate; add --http-listen, --tls-cert and "
-        "--tls-key");
-  }
   if (!plan.page.listen.empty()) {
     if (Status bad = http::Server::check(plan.page); !bad.ok()) return bad;
   }

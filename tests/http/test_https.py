@@ -1,5 +1,6 @@
 """HTTPS and plain HTTP on the port of --http-listen, at a node with a certificate."""
 
+import contextlib
 import http.client
 import signal
 import socket
@@ -10,10 +11,13 @@ import unittest
 import support
 from support import get, nodes, port_of
 
+import netns
+
 LOGIN = {"Authorization": "Basic ZGVmYXVsdDpzZWNyZXQ="}  # default:secret
+NOT_LOOPBACK = "10.0.0.9"
 
 
-class Https(unittest.TestCase):
+class Case(unittest.TestCase):
     def setUp(self):
         self.nodes = self.enterContext(nodes.Nodes())
         self.certificate = self.nodes.directory / "certificate.pem"
@@ -51,6 +55,15 @@ class Https(unittest.TestCase):
     def connect(self):
         return self.enterContext(socket.create_connection(("127.0.0.1", self.port), nodes.PATIENCE))
 
+    def get_plain(self, source, path, headers):
+        with contextlib.closing(http.client.HTTPConnection(
+                "127.0.0.1", self.port, nodes.PATIENCE, (source, 0))) as connection:
+            connection.request("GET", path, headers=headers)
+            answer = connection.getresponse()
+            return answer.status, dict(answer.getheaders()), answer.read().decode()
+
+
+class Https(Case):
     def test_one_port_speaks_both(self):
         self.start()
         self.assertEqual(self.get_with_tls("/ready", {}), (200, "ok\n"))
@@ -85,22 +98,48 @@ class Https(unittest.TestCase):
         self.assertEqual(get(self.port, "/health")[0], 200)
         self.assertEqual(self.node.kill(signal.SIGTERM), 0)
 
-    def test_https_only_asks_for_no_login_in_the_clear(self):
-        self.start("--https-only")
-        self.assertEqual(self.get_with_tls("/metrics")[0], 200)
-        for path in ("/health", "/ready"):
-            self.assertEqual(get(self.port, path)[0], 200)
-        for login in (None, "default:secret"):
-            code, headers, body = get(self.port, "/", login=login)
-            self.assertEqual(code, 403)
-            self.assertNotIn("WWW-Authenticate", headers)
-            self.assertIn("use https://", body)
+    def test_a_proxy_on_this_machine_needs_no_tls(self):
+        self.start()
+        headers = {**LOGIN, "X-Forwarded-For": NOT_LOOPBACK}
+        self.assertEqual(self.get_plain("127.0.0.1", "/metrics", headers)[0], 200)
 
     def test_https_only_needs_a_certificate(self):
         code, _, error = nodes.run("serve", "--listen", "127.0.0.1:0", "--cluster-listen",
                                    "127.0.0.1:0", *support.FLAGS, "--https-only")
         self.assertEqual(code, 2)
         self.assertIn("--tls-cert", error)
+
+
+class OtherMachines(Case):
+    """The test has a network of its own, with an address that is not on loopback."""
+
+    @classmethod
+    def setUpClass(cls):
+        try:
+            netns.isolate(NOT_LOOPBACK)
+        except netns.Unavailable as error:
+            raise unittest.SkipTest(str(error)) from error
+
+    def test_they_are_asked_for_no_login_in_the_clear(self):
+        self.start()
+        self.assertEqual(self.get_with_tls("/metrics")[0], 200)
+        for path in ("/health", "/ready"):
+            self.assertEqual(self.get_plain(NOT_LOOPBACK, path, {})[0], 200)
+        for headers in ({}, LOGIN, {**LOGIN, "X-Forwarded-For": "127.0.0.1"}):
+            code, answered, body = self.get_plain(NOT_LOOPBACK, "/", headers)
+            self.assertEqual(code, 403)
+            self.assertNotIn("WWW-Authenticate", answered)
+            self.assertRegex(body, "use https://.*--https-only=false")
+        with contextlib.closing(http.client.HTTPSConnection(
+                "127.0.0.1", self.port, timeout=nodes.PATIENCE, source_address=(NOT_LOOPBACK, 0),
+                context=self.trusting())) as connection:
+            connection.request("GET", "/", headers=LOGIN)
+            self.assertEqual(connection.getresponse().status, 200)
+
+    def test_the_option_can_be_turned_off(self):
+        self.start("--https-only=false")
+        self.assertEqual(self.get_plain(NOT_LOOPBACK, "/", {})[0], 401)
+        self.assertEqual(self.get_plain(NOT_LOOPBACK, "/metrics", LOGIN)[0], 200)
 
 
 if __name__ == "__main__":

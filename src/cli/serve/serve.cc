@@ -82,7 +82,8 @@ Status check_preview_is_local(const ServeOptions& options) {
 }
 
 // What each option says by itself. The node and its front check the rest.
-Status check(const ServeOptions& options) {
+Status check(const OptionSources& sources) {
+  const ServeOptions& options = sources.options();
   for (const OptionRow& row : option_table()) {
     const auto* field = std::get_if<ListenField>(&row.field);
     if (field == nullptr || (options.*field->address).empty()) continue;
@@ -106,6 +107,12 @@ Status check(const ServeOptions& options) {
     return Status::invalid(
         std::string(options.rename ? "rename" : "adopt-options") +
         ": it applies only to a node that resumes from its disk; add --data-dir");
+  }
+  if (options.https_only && sources.is_set("https-only") &&
+      (options.http_listen.empty() || options.tls_cert.empty())) {
+    return Status::invalid(
+        "https-only: HTTPS needs a port and a certificate; add --http-listen, --tls-cert and "
+        "--tls-key");
   }
   if (Status bad = kIsPreview ? check_preview_is_local(options) : Status(); !bad.ok()) return bad;
   return check_ranges(options);
@@ -400,7 +407,7 @@ int run_with_all_options(OptionSources& sources, bool only_checks) {
   }
   if (sources.is_set("log-format")) set_log_format(sources.options().log_format);
   if (!status.ok()) return fail(kWrongUsage, "serve", status.message());
-  if (Status bad = check(sources.options()); !bad.ok()) return fail_to_start(bad, sources);
+  if (Status bad = check(sources); !bad.ok()) return fail_to_start(bad, sources);
   if (only_checks) return check_config(sources, unknown);
   const int code = run_serve(sources, unknown);
   watchdog::dismiss();
