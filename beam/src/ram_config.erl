@@ -49,7 +49,8 @@ settings() ->
       test_isolation => {one_of, [true, false]},
       log_level => {one_of, [debug, info, warning, error]}}.
 
-%% @doc Checks the types of the settings. The node checks their ranges when it starts.
+%% @doc Checks the names and types of the settings. The node checks their ranges when it starts.
+%% An unknown name is an error, because a misspelled `data_dir' would give a memory-only node.
 -spec check() -> ok | {error, binary()}.
 check() ->
     Settings = settings(),
@@ -57,11 +58,17 @@ check() ->
     %% `release_cursor_count' belongs to the original Erlang library (ostinelli/ram).
     Unknown = [Name || {Name, _} <- Environment, not is_map_key(Name, Settings)] --
         [release_cursor_count, included_applications],
-    _ = [ram_log:log(warning, io_lib:format("unknown setting ~tp", [Name])) || Name <- Unknown],
-    case [Name || {Name, Value} <- Environment, is_map_key(Name, Settings),
-                  not is_valid(map_get(Name, Settings), Value)] of
-        [] -> ok;
-        [Bad | _] -> failure("the setting ~ts must be ~ts", [Bad, describe(map_get(Bad, Settings))])
+    Invalid = [Name || {Name, Value} <- Environment, is_map_key(Name, Settings),
+                       not is_valid(map_get(Name, Settings), Value)],
+    case {Unknown, Invalid} of
+        {[], []} ->
+            ok;
+        {[Bad | _], _} ->
+            Names = lists:join(", ", [atom_to_list(Name) || Name <- lists:sort(maps:keys(Settings))]),
+            failure("there is no setting ~tp; correct or remove it. The settings are ~ts",
+                    [Bad, Names]);
+        {[], [Bad | _]} ->
+            failure("the setting ~ts must be ~ts", [Bad, describe(map_get(Bad, Settings))])
     end.
 
 is_valid({integer, Min, Max}, Value) -> is_integer(Value) andalso Value >= Min andalso Value =< Max;

@@ -683,6 +683,7 @@ bad_settings_stop_the_start(_) ->
           ?assertNotEqual(nomatch, string:find(Text, Words), Text)
       end,
       [{[{expect, three}], "expect must be an integer"},
+       {[{dir, "data"}], "there is no setting dir; correct or remove it"},
        {[Join, {secret, "short"}], "characters"},
        {[Join, {secret, ""}], "empty"},
        {[Join, {failover_after, 1}], "failover"},  % tidy: timing: a value that is refused

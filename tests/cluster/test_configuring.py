@@ -3,6 +3,7 @@
 import signal
 import socket
 import unittest
+import unittest.mock
 import urllib.request
 
 import nodes
@@ -77,6 +78,33 @@ class CheckConfig(Case):
                 started = nodes.run(*words)
                 self.assertEqual((code, error.splitlines()[-1]),
                                  (started[0], started[2].splitlines()[-1]))
+
+
+class Variables(Case):
+    def test_a_wrong_name_does_not_leave_a_node_without_its_disk_or_password(self):
+        directory, password, file = (self.nodes.directory / name
+                                     for name in ("data", "password", "ram.toml"))
+        password.write_text("secret\n")
+        for name, option, value in (("RAM_DATA_DIRECTORY", "data-dir", directory),
+                                    ("RAM_DIR", "data-dir", directory),
+                                    ("RAM_PASSWORD_PATH", "password-file", password)):
+            variable = "RAM_" + option.upper().replace("-", "_")
+            with self.subTest(name), unittest.mock.patch.dict(nodes.ENVIRONMENT, {name: value}):
+                code, _, error = nodes.run("serve", "--listen", "127.0.0.1:0",
+                                           "--cluster-listen", "127.0.0.1:0")
+                self.assertEqual(code, WRONG_USAGE)
+                self.assertRegex(error, f"{name}: there is no such variable.*write {variable}")
+                # Once the option is set, the variable must be another program's.
+                file.write_text(f"{option} = '{value}'\n")
+                self.assertEqual(nodes.run("serve", "--config", file, "--check-config")[0], 0)
+                nodes.ENVIRONMENT[variable] = nodes.ENVIRONMENT.pop(name)
+                self.assertEqual(nodes.run("serve", "--check-config")[0], 0)
+
+    def test_those_of_programs_and_of_kubernetes_stop_no_node(self):
+        with unittest.mock.patch.dict(nodes.ENVIRONMENT, RAM_URL="redis://a", RAM_NAMESPACE="a",
+                                      RAM_DATABASE="a", RAM_DATA_SERVICE_HOST="10.0.0.7",
+                                      RAM_DATA_PORT="tcp://10.0.0.7:6379"):
+            self.assertEqual(nodes.run("serve", "--check-config")[0], 0)
 
 
 class Addresses(Case):

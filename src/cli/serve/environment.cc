@@ -87,4 +87,21 @@ Status read_environment(const char* const* variables, OptionSources& sources,
   return {};
 }
 
+Status check_unknown_variables(const std::vector<std::string>& unknown,
+                               const OptionSources& sources) {
+  for (const std::string& name : unknown) {
+    if ((name == "RAM_DIR" || name.starts_with("RAM_DATA_")) && !sources.is_set("data-dir")) {
+      return Status::invalid(name +
+                             ": there is no such variable, so this node would keep its data in "
+                             "memory only; write RAM_DATA_DIR, or unset it");
+    }
+    if (name.starts_with("RAM_PASSWORD_") && !sources.is_set("password-file")) {
+      return Status::invalid(name +
+                             ": there is no such variable, so this node would have no password; "
+                             "write RAM_PASSWORD_FILE, or unset it");
+    }
+  }
+  return {};
+}
+
 }  // namespace ram::cli

@@ -21,4 +21,9 @@ std::string variable_of(const OptionRow& row);
 Status read_environment(const char* const* variables, OptionSources& sources,
                         std::vector<std::string>& unknown);
 
+// Call it once all sources are read. kInvalid: a name in `unknown` resembles the option for the
+// data directory or the password, and that option is unset.
+Status check_unknown_variables(const std::vector<std::string>& unknown,
+                               const OptionSources& sources);
+
 }  // namespace ram::cli

@@ -405,6 +405,7 @@ int run_with_all_options(OptionSources& sources, bool only_checks) {
   if (const std::string& file = sources.options().config; status.ok() && !file.empty()) {
     status = read_config_file(file, sources);
   }
+  if (status.ok()) status = check_unknown_variables(unknown, sources);
   if (sources.is_set("log-format")) set_log_format(sources.options().log_format);
   if (!status.ok()) return fail(kWrongUsage, "serve", status.message());
   if (Status bad = check(sources); !bad.ok()) return fail_to_start(bad, sources);
