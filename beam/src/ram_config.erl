@@ -64,9 +64,8 @@ check() ->
         {[], []} ->
             ok;
         {[Bad | _], _} ->
-            Names = lists:join(", ", [atom_to_list(Name) || Name <- lists:sort(maps:keys(Settings))]),
-            failure("there is no setting ~tp; correct or remove it. The settings are ~ts",
-                    [Bad, Names]);
+            failure("there is no setting ~tp; correct or remove it. The settings are ~w",
+                    [Bad, lists:sort(maps:keys(Settings))]);
         {[], [Bad | _]} ->
             failure("the setting ~ts must be ~ts", [Bad, describe(map_get(Bad, Settings))])
     end.

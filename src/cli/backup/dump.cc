@@ -66,9 +66,10 @@ void hide_from_other_users(int file) {
     return;
   }
   if (fchmod(file, S_IRUSR | S_IWUSR) == 0) return;
-  note("dump", std::string("every user can read the output file, and its mode cannot be changed: ") +
-                   std::strerror(errno) +
-                   "; a dump has all data and the password hashes, so use --output FILE instead");
+  note("dump",
+       std::string("every user can read the output file, and its mode cannot be changed: ") +
+           std::strerror(errno) +
+           "; a dump has all data and the password hashes, so use --output FILE instead");
 }
 
 // Links the file `name` as NAME.kept if a dump of under half its size is about to replace it. The
