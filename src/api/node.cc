@@ -213,13 +213,14 @@ Result<std::unique_ptr<Node>> Node::start(NodeOptions options) {
 }
 
 Result<std::unique_ptr<Node>> TableAccess::start_node(NodeOptions options, ShardFlags shard,
-                                                      ProcessMemory memory) {
+                                                      ProcessMemory memory,
+                                                      bool has_password_file) {
   auto made = std::make_unique<Node::Inside>();
   Node::Inside& inside = *made;
   inside.request_timeout = options.request_timeout;
   inside.reads = options.reads;
   Result<std::unique_ptr<Runtime>> runtime =
-      Runtime::start(std::move(options), std::move(shard), std::move(memory));
+      Runtime::start(std::move(options), std::move(shard), std::move(memory), has_password_file);
   if (!runtime.ok()) return runtime.status();
   inside.runtime = std::move(*runtime);
   inside.twin.inside_ = std::shared_ptr<Node::Inside>(std::shared_ptr<void>(), &inside);

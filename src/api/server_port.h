@@ -281,9 +281,10 @@ RAM_EXPORT void copy_fixed_options(const Node& node, NodeOptions& options);
 
 // ---- shards ----
 
-// As Node::start().
+// As Node::start(). `has_password_file`: the node's server has one (net/local_peers.h).
 RAM_EXPORT Result<std::unique_ptr<Node>> start_shard_node(NodeOptions options, ShardFlags shard,
-                                                          ProcessMemory memory = {});
+                                                          ProcessMemory memory = {},
+                                                          bool has_password_file = false);
 
 // A leader answers after a read barrier. Any other report may be stale, and its `listened` is 0.
 RAM_EXPORT void ask_shard_report(const Node& node,

@@ -9,8 +9,9 @@
 namespace ram {
 
 Result<std::unique_ptr<Node>> start_shard_node(NodeOptions options, ShardFlags shard,
-                                               ProcessMemory memory) {
-  return TableAccess::start_node(std::move(options), std::move(shard), std::move(memory));
+                                               ProcessMemory memory, bool has_password_file) {
+  return TableAccess::start_node(std::move(options), std::move(shard), std::move(memory),
+                                 has_password_file);
 }
 
 Status check_node_options(const NodeOptions& options, const ShardFlags& shard) {

@@ -24,7 +24,8 @@ class TableAccess {
   static const auto& inside(const Node& node) { return *node.inside_; }
   static NodeInside& mutable_inside(const Table& table) { return *table.node_->inside_; }
   static Result<std::unique_ptr<Node>> start_node(NodeOptions options, ShardFlags shard,
-                                                  ProcessMemory memory = {});
+                                                  ProcessMemory memory = {},
+                                                  bool has_password_file = false);
 
   // Calls `look` with a Moment, which may be stale, and returns the position of that Moment.
   static Place read(const Table& table, const std::function<void(const Moment&)>& look) {

@@ -1,4 +1,4 @@
-set(platform_sources platform_linux.cc watchdog.cc)
+set(platform_sources platform_linux.cc platform_sock_diag.cc watchdog.cc)
 set(portable_sources platform_portable.cc watchdog_portable.cc)
 if(RAM_PORTABLE)
   set(platform_sources ${portable_sources})

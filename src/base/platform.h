@@ -1,8 +1,9 @@
 // The system calls that differ between Linux and macOS.
 //
-// platform.cc has those that differ only in spelling. The others are in platform_linux.cc, and have
-// fallbacks in platform_portable.cc. The build option RAM_PORTABLE selects the fallbacks on Linux,
-// so that they can be tested there. A function that returns an int fails with -1 and sets errno.
+// platform.cc has those that differ only in spelling. The others are in platform_linux.cc and
+// platform_sock_diag.cc, and have fallbacks in platform_portable.cc. The build option RAM_PORTABLE
+// selects the fallbacks on Linux, so that they can be tested there. A function that returns an int
+// fails with -1 and sets errno.
 //
 // Thread-safe.
 #pragma once
@@ -105,6 +106,15 @@ bool can_switch_autotuning();
 void autotune_receive_buffer(int socket, bool is_on);
 // Closing the socket then resets the connection, and frees its buffers at once.
 void reset_on_close(int socket);
+
+// ---- the owner of a socket ----
+
+// A descriptor for peer_user(), for one thread at a time. Fails if the system cannot tell who owns
+// a socket. Only Linux can.
+int open_socket_table();
+// Sets `user` to the owner of the other end of the TCP connection `socket`. ENOENT: that end is not
+// in this network namespace. ENOTCONN: it is closed, or not yet accepted.
+int peer_user(int table, int socket, uid_t& user);
 
 // ---- files ----
 

@@ -94,6 +94,15 @@ int accept_socket(int listener, sockaddr* peer, socklen_t* size) {
   return close_in_children(with_descriptor_flags(socket));
 }
 
+int open_socket_table() {
+  errno = ENOTSUP;
+  return -1;
+}
+
+int peer_user(int /*table*/, int /*socket*/, uid_t& /*user*/) {
+  std::abort();
+}
+
 int preallocate(int file, off_t bytes) {
   return ::ftruncate(file, bytes);
 }

@@ -208,6 +208,10 @@ void Inbound::greet(Connection& connection, const Hello& hello) {
   info.address = hello.address;
   info.name = hello.name;
   if (Status proven = check_proof(connection); !proven.ok()) {
+    if (proven.code() == Code::kUnavailable) {
+      connection.refused = true;  // it has given up, which is worth no warning
+      return close(connection, proven.message());
+    }
     note_rejection(proven.message());
     return refuse(connection, proven.message());
   }
@@ -250,6 +254,11 @@ Status Inbound::check_proof(const Connection& connection) const {
     return Status::invalid(
         "this node requires peers to authenticate; start the peer with the same "
         "--cluster-secret-file as the others, or with a certificate of their CA");
+  }
+  // Such a node listens only on loopback, but a local peer can choose any source address.
+  const LocalPeers* const local_peers = options_.security->local_peers();
+  if (!connection.stream->sealed() && local_peers != nullptr) {
+    return local_peers->check(connection.stream->descriptor());
   }
   if (PeerSecurity::fits(connection.stream->proof(), connection.info.source)) return {};
   return Status::invalid("it authenticated with the id of another node");

@@ -142,7 +142,17 @@ void Link::greet() {
                  std::move(tls));
   stream_->write(preamble());
   stream_->write(frame_bytes(FrameKind::kHello, encode(options_.self)));
-  if (!required_) send_early_frames();
+  if (!required_ && !must_check_user()) send_early_frames();
+}
+
+bool Link::must_check_user() const {
+  return state_ == State::kGreeting && !with_tls_ && options_.security != nullptr &&
+         options_.security->local_peers() != nullptr && stream_->peer().is_loopback();
+}
+
+Status Link::check_user() const {
+  if (!must_check_user()) return {};
+  return options_.security->local_peers()->check(stream_->descriptor());
 }
 
 void Link::send_early_frames() {
@@ -248,6 +258,10 @@ size_t Link::read(std::string_view unread) {
     attempt_failed(rejection(), /*ask_rarely=*/true);
   } else if (required_ && answer->source != required_) {
     attempt_failed("another node answers");
+  } else if (const Status user = check_user(); !user.ok()) {
+    const bool is_refused = user.code() == Code::kInvalid;
+    if (is_refused) note_rejection(user.message());
+    attempt_failed(user.message(), /*ask_rarely=*/is_refused);
   } else {
     const std::weak_ptr<void> life = life_;
     came_up(answer->source);
@@ -279,7 +293,8 @@ size_t Link::read_answers(std::string_view unread) {
 void Link::came_up(NodeId peer) {
   state_ = State::kUp;
   timer_.cancel();
-  if (std::exchange(required_, NodeId()) && !early_.empty()) send_early_frames();
+  required_ = NodeId();
+  if (!early_.empty()) send_early_frames();
   peer_ = peer;
   up_since_ = loop_.now();
   last_endpoint_ = stream_->peer();
@@ -297,7 +312,8 @@ void Link::came_up(NodeId peer) {
 // ---- while there is a stream ----
 
 bool Link::send(std::span<const SharedBytes> pieces) {
-  const bool soon = state_ == State::kResolving || state_ == State::kDialling || required_;
+  const bool soon =
+      state_ == State::kResolving || state_ == State::kDialling || required_ || must_check_user();
   if (!soon && (stream_ == nullptr || stream_->closed())) return false;
   size_t bytes = kFrameHeadBytes;
   for (const SharedBytes& piece : pieces) bytes += piece.size();

@@ -24,7 +24,8 @@
 // fallback of its KnownEndpoints.
 //
 // Where peers prove themselves (peer_security.h) it is dialled with TLS. If that leads nowhere, and
-// the proof is optional, without it at once: the peer may not have it yet.
+// the proof is optional, without it at once: the peer may not have it yet. If the peer's user must
+// be checked (local_peers.h), frames wait for that, as they wait for a TLS handshake.
 //
 // Loop thread only. May be destroyed at any moment, also from its callbacks; before its Loop. No
 // callback is called from within a method.
@@ -169,6 +170,8 @@ class Link {
   void resolved(Result<std::vector<Endpoint>> answer);
   void resolving_failed(const std::string& why);
   void send_early_frames();
+  bool must_check_user() const;
+  Status check_user() const;
   void dial(std::vector<Endpoint> to);
   void connect(const std::vector<Endpoint>& to);
   void greet();

@@ -28,6 +28,9 @@ Result<std::unique_ptr<PeerSecurity>> PeerSecurity::open(Loop& loop, Log& log,
   }
   const bool optional = !options.tls_required && (!has_secret || options.secret_optional);
   std::unique_ptr<PeerSecurity> security(new PeerSecurity(loop, optional));
+  if (optional && !options.insecure) {
+    security->local_peers_.emplace(options.has_password_file || !options.files.authorities.empty());
+  }
   if (!has_secret && !takes_certificates) return security;
   Result<tls::LiveContext> context = tls::LiveContext::open(files, tls::Context::for_peers, log);
   if (!context.ok()) return context.status();

@@ -3,7 +3,8 @@
 // - If the secret is required, a node presents it, and accepts nothing else.
 // - If the secret is optional or absent, a node presents the secret or its certificate, and accepts
 //   either. Unless TLS is required, it also accepts a peer without credentials, and dials without
-//   TLS a peer that accepts neither.
+//   TLS a peer that accepts neither. On loopback, such a peer must run as this process's user
+//   (local_peers.h).
 //
 // So a running cluster can enable authentication node by node: first give all nodes the
 // credentials, then make all of them require it.
@@ -17,6 +18,7 @@
 
 #include "base/ids.h"
 #include "base/log.h"
+#include "net/local_peers.h"
 #include "net/timer.h"
 #include "ram/status.h"
 #include "tls/live_context.h"
@@ -30,6 +32,8 @@ struct PeerSecurityOptions {
   tls::Files files;
   bool secret_optional = false;
   bool tls_required = false;
+  bool insecure = false;  // an unauthenticated peer may run as any user
+  bool has_password_file = false;
 };
 
 class PeerSecurity {
@@ -43,6 +47,8 @@ class PeerSecurity {
   std::unique_ptr<tls::Session> accept() const;
   // Whether unauthenticated peers are accepted.
   bool proof_is_optional() const { return optional_; }
+  // Checks unauthenticated peers on loopback. Null: there is nothing to check.
+  const LocalPeers* local_peers() const { return local_peers_ ? &*local_peers_ : nullptr; }
   // As in tls::LiveContext.
   std::string reload_failure() const { return context_ ? context_->reload_failure() : ""; }
   // Whether a peer that authenticated with `proof` may claim to be the node `source`.
@@ -54,6 +60,7 @@ class PeerSecurity {
 
   const bool optional_;
   std::optional<tls::LiveContext> context_;  // empty: this node has no credentials
+  std::optional<LocalPeers> local_peers_;
   Timer timer_;
 };
 

@@ -760,6 +760,10 @@ size_t Stream::kernel_output_bytes() const {
   return closed() ? 0 : platform::unacknowledged_bytes(inside_->socket);
 }
 
+int Stream::descriptor() const {
+  return closed() ? -1 : inside_->socket;
+}
+
 size_t Stream::kernel_input_bytes() const {
   return closed() ? 0 : platform::unread_bytes(inside_->socket);
 }

@@ -144,6 +144,8 @@ class Stream {
   void reset_on_close();
 
   const Endpoint& peer() const;
+  // Only to ask the kernel about it. -1 once the stream is closed.
+  int descriptor() const;
   // The peer speaks TLS, and has proved who it is as far as our session wants it to.
   bool sealed() const;
   // One side has found fault with the other's TLS. False after a mere hang-up or timeout.

@@ -78,7 +78,7 @@ std::string client_address(const std::string& given, const net::Address& peers) 
   return address.text();
 }
 
-net::PeerSecurityOptions security_of(const NodeOptions& options) {
+net::PeerSecurityOptions security_of(const NodeOptions& options, bool has_password_file = false) {
   return {.files = {.certificate = options.tls_cert,
                     .key = options.tls_key,
                     .authorities = options.tls_ca,
@@ -86,7 +86,9 @@ net::PeerSecurityOptions security_of(const NodeOptions& options) {
                     .secrets_text = options.cluster_secret,
                     .key_password = options.tls_key_password_file},
           .secret_optional = options.cluster_secret_optional,
-          .tls_required = options.cluster_tls_required};
+          .tls_required = options.cluster_tls_required,
+          .insecure = options.insecure,
+          .has_password_file = has_password_file};
 }
 
 // A server uses these files for its clients, even if its peers do not.
@@ -143,16 +145,19 @@ bool counts_as_voter(const node::LocalNode& local) {
 // ---- life ----
 
 Result<std::unique_ptr<Runtime>> Runtime::start(NodeOptions options, ShardFlags shard,
-                                                ProcessMemory memory) {
-  return start(std::move(options), net::read_clocks, std::move(shard), std::move(memory));
+                                                ProcessMemory memory, bool has_password_file) {
+  return start(std::move(options), net::read_clocks, std::move(shard), std::move(memory),
+               has_password_file);
 }
 
 Result<std::unique_ptr<Runtime>> Runtime::start(NodeOptions options, ReadClocks read_clocks,
-                                                ShardFlags shard, ProcessMemory memory) {
+                                                ShardFlags shard, ProcessMemory memory,
+                                                bool has_password_file) {
   keep_standard_descriptors();
   if (Status status = check_may_start(options, shard); !status.ok()) return status;
   std::unique_ptr<Runtime> runtime(new Runtime(std::move(options), std::move(read_clocks)));
   runtime->shard_ = std::move(shard);
+  runtime->has_password_file_ = has_password_file;
   runtime->room_ = memory.room;
   runtime->memory_ = std::move(memory);
   if (Status status = runtime->open_clock_device(); !status.ok()) return status;
@@ -253,7 +258,7 @@ Status Runtime::listen() {
     core_->crash_notices().on_notice(loop_->now(), token);
   };
   Result<std::unique_ptr<net::PeerSecurity>> security =
-      net::PeerSecurity::open(*loop_, *log_, security_of(options_));
+      net::PeerSecurity::open(*loop_, *log_, security_of(options_, has_password_file_));
   if (!security.ok()) return security.status();
   if (ignores_tls_files(options_)) {
     log_->warning(

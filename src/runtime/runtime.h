@@ -101,11 +101,13 @@ class Runtime {
   // Returns once the node listens. Errors: kInvalid, an option is out of range; kUnavailable, the
   // address is in use or is not an address of this machine.
   static Result<std::unique_ptr<Runtime>> start(NodeOptions options, ShardFlags shard = {},
-                                                ProcessMemory memory = {});
+                                                ProcessMemory memory = {},
+                                                bool has_password_file = false);
   // Lets tests inject clocks, to check the detection of faulty ones.
   using ReadClocks = std::function<ClockReading()>;
   static Result<std::unique_ptr<Runtime>> start(NodeOptions options, ReadClocks read_clocks,
-                                                ShardFlags shard = {}, ProcessMemory memory = {});
+                                                ShardFlags shard = {}, ProcessMemory memory = {},
+                                                bool has_password_file = false);
 
   // What start() would refuse, apart from addresses and a directory that are in use.
   static Status check(const NodeOptions& options, const ShardFlags& shard);
@@ -257,6 +259,7 @@ class Runtime {
 
   NodeOptions options_;  // constant until retire()
   ShardFlags shard_;
+  bool has_password_file_ = false;  // its server has one
   ProcessMemory memory_;
   uint64_t room_ = 0;  // the last value of memory_.current_room; loop thread only
   Former former_;      // for the current or next incarnation

@@ -26,7 +26,8 @@ Result<std::unique_ptr<Service>> Service::start(Plan plan) {
 
   std::unique_ptr<Service> service(new Service());
   const NodeOptions& node_options = plan.options;
-  Result<std::unique_ptr<Node>> started = start_shard_node(node_options, plan.shard, plan.memory);
+  Result<std::unique_ptr<Node>> started = start_shard_node(
+      node_options, plan.shard, plan.memory, /*has_password_file=*/passwords != nullptr);
   if (!started.ok()) return started.status();
   service->node_ = std::move(*started);
   Node& node = *service->node_;

@@ -166,6 +166,7 @@ ram_cluster_test(embedded NEEDS embedded_server example_leader
   ENVIRONMENT RAM_EMBEDDED=$<TARGET_FILE:embedded_server>)
 ram_cluster_test(advice_Encodings FILE advice CASES Encodings)
 ram_cluster_test(security CASES Peers Clients)
+ram_cluster_test(local_users LABELS more)
 ram_cluster_test(mistakes CASES MemoryOptions Leave Stop)
 foreach(case IN ITEMS Rejections Authorities Limits FullDisks SlowHandshakes)
   ram_cluster_test(advice_${case} FILE advice CASES ${case} LABELS more)
