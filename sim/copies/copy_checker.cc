@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <string>
+#include <utility>
 
 #include "node/peer/member_description.h"
 #include "node/persistence/persistence.h"
@@ -58,7 +59,7 @@ bool CopyChecker::is_witness(const Host& witness, const Host& host) const {
   if (host.copy->is_barred) return true;
   const Host* const original = site_.original_named(host.copy->original);
   if (original == nullptr || !original->is_active()) return false;
-  if (original->replica()->id() != found_at(host).member) return false;
+  if (original->replica()->id() != host.copy->member) return false;
   if (&witness == original) return host.options.address == original->options.address;
   return witness.is_voter() || original->is_voter();
 }
@@ -98,8 +99,8 @@ void CopyChecker::look_at_barred(Host& host) {
     return other != &host && other->copy->is_barred && other->replica() != nullptr;
   });
   const bool is_watched_from_start = site_.world().now() - watched <= host.started + kLookInterval;
-  if (copy.is_exposed || has_drill || watched < kExposureTime || !is_watched_from_start) return;
-  copy.is_exposed = true;
+  if (copy.must_know || has_drill || watched < kReportTime || !is_watched_from_start) return;
+  copy.must_know = true;
   verdict_.count(Event::kCopyBarred);
   check_report(host);
 }
@@ -112,12 +113,13 @@ void CopyChecker::look_at_claimant(Host& host) {
     if (site_.world().now() >= host.started + kLoadingTime) check_report(host);
     return;
   }
-  if (!copy.is_exposed && watch(host) >= kExposureTime) {
+  const Duration watched = watch(host);
+  if (watched >= kExposureTime && !std::exchange(copy.was_exposed, true)) {
     site_.world().line("EXPOSED is ", host.label());
     verdict_.count(Event::kCopyExposed);
-    copy.is_exposed = copy.was_exposed = true;
   }
-  if (copy.is_exposed) {
+  copy.must_know |= watched >= kReportTime;
+  if (copy.must_know) {
     if (!copy.may_join) check_report(host);
     return;
   }

@@ -14,8 +14,10 @@
 
 namespace ram::sim::copies {
 
-// A clone gets no answers, so it resumes after five seconds. Only then does it claim its member id.
-inline constexpr Duration kExposureTime = std::chrono::seconds(8);
+// For the question to the original, a refusal, and a sync.
+inline constexpr Duration kExposureTime = std::chrono::seconds(2);
+// A copy at a new address reports that only after four more election timeouts.
+inline constexpr Duration kReportTime = std::chrono::seconds(5);
 
 class CopyChecker {
  public:

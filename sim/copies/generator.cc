@@ -317,8 +317,9 @@ bool Generator::is_whole() const {
   if (leader == nullptr || leader->replica()->changing()) return false;
   const consensus::Configuration& members = leader->replica()->committed();
   const auto agrees = [&](const Host* host) {
-    return is_in(host) && host->replica()->latest() == members &&
-           node::has_disk(members.find(host->replica()->id())->description);
+    if (!is_in(host) || host->replica()->latest() != members) return false;
+    const consensus::Server* const self = members.find(host->replica()->id());
+    return self != nullptr && node::has_disk(self->description);
   };
   return std::ranges::all_of(hosts, agrees) &&
          std::cmp_equal(std::ranges::count_if(hosts, &Host::is_voter), members.voters());

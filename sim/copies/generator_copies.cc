@@ -86,7 +86,8 @@ void Generator::start_copies() {
     if (random_.one_in(3)) wait_up_to(seconds(1));
   }
   disturb(is_careful ? spared : Hosts());
-  if (is_careful || random_.one_in(2)) site_.wait(kExposureTime + seconds(1));
+  if (is_careful || random_.one_in(2))
+    site_.wait((random_.one_in(2) ? kExposureTime : kReportTime) + seconds(1));
   if (is_careful) retire_unexposed_copies();
   suffer_outage();
 }
@@ -96,6 +97,7 @@ Host& Generator::restore(const Image& image, Launch launch, Copy copy) {
   host.place.disk().restore(image.disk);
   if (random_.one_in(2)) host.place.disk().lose_power(Unsynced::kTorn);
   copy.original = image.options.name;
+  copy.member = image.disk.member;
   host.copy = std::move(copy);
   return host;
 }

@@ -32,22 +32,28 @@ struct Launch {
 // What only the simulator knows of a directory that is not the current one of its node.
 struct Copy {
   std::string original;  // the name of that node
+  NodeId member;
   bool has_new_address = false;
   bool lists_cluster = false;
   // It has a new address, and a list of its own that leads to no original.
   bool is_barred = false;
-  // The members have had the time to compare it with its original: any of its processes, and the
-  // one that runs.
+  // The members have had the time to compare one of its processes with its original.
   bool was_exposed = false;
-  bool is_exposed = false;
+  // Its present process has also had the time to find that out.
+  bool must_know = false;
   // Its process looks like a move, so it may join as a new member.
   bool may_join = false;
-  bool has_reported = false;  // `copy`, in this process
   // Since when each original has been able to expose its process, by host.
   std::map<size_t, WorldTime> watched_since = {};
 };
 
 struct Host {
+  // The endpoints that are dialled while DNS fails, in this order.
+  struct Fallback {
+    std::string last_worked;
+    std::string last_answer;
+  };
+
   Host(Launch launch, Place& own) : options(std::move(launch)), place(own) {}
 
   size_t number() const { return place.number(); }
@@ -80,6 +86,7 @@ struct Host {
   bool is_exiting = false;
   std::set<size_t> dialled;  // the hosts that have answered a handshake, if only by a refusal
   node::Askers askers;       // for its next incarnation
+  std::map<std::string, Fallback> fallbacks;  // by address
 };
 
 using Hosts = std::vector<Host*>;

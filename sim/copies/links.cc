@@ -24,7 +24,7 @@ constexpr Duration kListenerNotices = std::chrono::seconds(10);
 
 }  // namespace
 
-enum class Refusal : uint8_t { kNone, kSameName };
+enum class Refusal : uint8_t { kNone, kSameName, kCopy };
 
 struct Shortcut {
   std::string endpoint;
@@ -61,9 +61,6 @@ struct Links::Link {
   uint64_t connection = 0;
   NodeId peer = {};           // that has last answered
   std::string endpoint = {};  // where it did
-  // The fallbacks while DNS fails, in this order.
-  std::string last_worked = {};
-  std::string last_answer = {};
   std::optional<Shortcut> shortcut = {};
   // As in PeerRoutes.
   NodeId member = {};
@@ -132,6 +129,11 @@ class Links::Socket final : public node::Network {
     return probe_->has_tried ? node::OwnAddress::kNoAnswer : node::OwnAddress::kPending;
   }
   void end_own_address_probe() override { probe_.reset(); }
+  void refuse_as_copy(NodeId incarnation) override {
+    refused_until_[incarnation] = all_.world_.now() + node::kCopyRefusalTime;
+    if (const Socket* const copy = all_.socket_of(incarnation)) close_links_of(*copy);
+  }
+  bool is_refused_as_copy() const override { return was_refused_as_copy; }
   void forget(const std::string& address) override {
     if (const SharedLink link = find(address)) all_.disconnect(*link);
     links.erase(address);
@@ -141,7 +143,12 @@ class Links::Socket final : public node::Network {
     const auto found = links.find(address);
     return found == links.end() ? nullptr : found->second;
   }
+  bool refuses(NodeId incarnation) const {
+    const auto found = refused_until_.find(incarnation);
+    return found != refused_until_.end() && all_.world_.now() < found->second;
+  }
   Refusal admit(const Socket& caller) const {
+    if (refuses(caller.id)) return Refusal::kCopy;
     const Launch& other = caller.host.options;
     const bool is_namesake =
         other.name == host.options.name && other.address == host.options.address;
@@ -162,6 +169,7 @@ class Links::Socket final : public node::Network {
   const NodeId id;
   std::map<std::string, SharedLink> links;  // by address
   std::vector<Claim> claims;                // oldest first
+  bool was_refused_as_copy = false;
 
  private:
   const SharedLink& link_to(const std::string& address) {
@@ -183,6 +191,7 @@ class Links::Socket final : public node::Network {
 
   Links& all_;
   SharedLink probe_;
+  std::map<NodeId, WorldTime> refused_until_;  // by incarnation
 };
 
 Links::Links(World& world, Duration delay_max)
@@ -247,9 +256,10 @@ void Links::dial(const SharedLink& link) {
 
 void Links::dial_by_dns(const SharedLink& link) {
   const std::string answer = resolve(link->owner->host, link->address);
-  if (!answer.empty()) link->last_answer = answer;
-  const bool falls_back = answer.empty() && !link->last_worked.empty();
-  connect(link, falls_back ? link->last_worked : link->last_answer, NodeId());
+  Host::Fallback& known = link->owner->host.fallbacks[link->address];
+  if (!answer.empty()) known.last_answer = answer;
+  const bool falls_back = answer.empty() && !known.last_worked.empty();
+  connect(link, falls_back ? known.last_worked : known.last_answer, NodeId());
 }
 
 void Links::connect(const SharedLink& link, const std::string& endpoint, NodeId required) {
@@ -272,6 +282,7 @@ void Links::greet(const SharedLink& link, Socket& peer, NodeId required) {
   Host& from = link->owner->host;
   from.dialled.insert(peer.host.number());
   const Refusal refusal = peer.admit(*link->owner);
+  link->owner->was_refused_as_copy |= refusal == Refusal::kCopy;
   if (required && (refusal != Refusal::kNone || peer.id != required)) return dial_by_dns(link);
   link->refusal = refusal;
   if (link->is_probe) {
@@ -350,7 +361,7 @@ void Links::redial(const SharedLink& link) {
 void Links::locate(const SharedLink& link, NodeId incarnation) {
   if (incarnation) link->member = incarnation;
   const bool is_member_up = link->is_up() && link->peer == link->member;
-  if (is_member_up) link->last_worked = link->endpoint;
+  if (is_member_up) link->owner->host.fallbacks[link->address].last_worked = link->endpoint;
   std::optional<Shortcut> shortcut;
   if (const Claim* const claim = link->owner->last_claim(link->address)) {
     const NodeId claimant = claim->from.peer;
@@ -409,7 +420,7 @@ void Links::send(const SharedLink& link, Lane lane, SharedBytes frame) {
   arrival = std::max(arrival + Duration(1), world_.now() + delay());
   world_.at(arrival, [this, &from, source = link->owner->id, to = link->peer, frame] {
     const Socket* const peer = socket_of(to);
-    if (peer == nullptr) return;
+    if (peer == nullptr || peer->refuses(source)) return;
     peer->host.place.deliver([&from, source, frame](node::NodeCore& core, Instant now) {
       core.receive(now, {source, from.options.address}, frame);
     });

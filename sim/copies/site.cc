@@ -182,9 +182,10 @@ void Site::start(Host& host) {
   host.started = world_.now();
   host.is_exiting = false;
   host.dialled.clear();
+  host.fallbacks.clear();
   host.askers = node::Askers(host.place.clock().now() + node::kListeningTime);
   if (host.copy) {
-    host.copy->is_exposed = host.copy->may_join = host.copy->has_reported = false;
+    host.copy->must_know = host.copy->may_join = false;
     host.copy->watched_since.clear();
   }
   host.place.set_enabled(true);
