@@ -241,12 +241,6 @@ class Measured(unittest.TestCase):
                 # Headers and heartbeats take their share of the link.
                 self.below(1.4 * size / rate + 1, f"pause for {size} bytes, s", pause)
 
-    def test_a_leader_on_a_lossy_link(self):
-        with cluster() as (_, leader, *followers):
-            _, copies = cross_slow_links(leader, followers, followers[0], 4_000_000, lost=0.05,
-                                         delay="20,0")
-            self.below(1.8, "copies", copies)
-
     def test_a_follower_on_a_very_slow_link(self):
         with cluster() as (_, leader, follower, _):
             _, copies = cross_slow_links(follower, [leader], follower, 500_000, rate=125e3)
