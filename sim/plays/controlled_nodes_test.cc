@@ -426,6 +426,29 @@ TEST(RevisionsFromClock, ARollingRestartMakesNoJump) {
   EXPECT_EQ(s.failure(), "");
 }
 
+// The others restart while the survivor is cut off, and hand out a token from the clock.
+TEST(RevisionsFromClock, ARecoveryContinuesAboveAFloorThatTheSurvivorHasMissed) {
+  Script s(1, Script::durable());
+  use_clock(s, /*from_clock=*/true, /*wall_ms=*/1'000);  // too early for a floor
+  ASSERT_TRUE(s.found() && s.settle() && s.written(s.at(0), "key", "first"));
+  s.pass(100ms);
+  Place& survivor = s.at(2);
+  s.isolate(survivor);
+  for (size_t i = 0; i < 2; ++i) s.at(i).crash();
+  use_clock(s, /*from_clock=*/true, kStartMs);
+  s.start_all();
+  ASSERT_TRUE(s.pass_until([&] { return is_ok(s.at(0)); }) && s.written(s.at(0), "key", "lost"));
+  const uint64_t token = revision_of_key(s.at(0));
+  ASSERT_GT(token, clock_floor(WallMs(kStartMs)));
+  for (size_t i = 0; i < 2; ++i) s.at(i).crash();
+  s.pass(2s);
+  const auto recovered = s.recover(survivor, /*others_are_dead=*/true);
+  ASSERT_TRUE(s.pass_until([&] { return recovered->has_value() && is_ok(survivor); }));
+  ASSERT_TRUE(s.written(survivor, "key", "second"));
+  EXPECT_GT(revision_of_key(survivor), token) << "a fencing token falls";
+  EXPECT_EQ(s.failure(), "");
+}
+
 // The disks might be older than the last token. The first leader dies at each step of its start.
 TEST(RevisionsFromClock, ARestartOfAllNodesContinuesFromTheClock) {
   for (Duration lifetime{}; lifetime <= 300ms; lifetime += lifetime < 10ms ? 1ms : 29ms) {

@@ -168,6 +168,9 @@ void NodeCore::found_anew(Instant now, bool has_every_write) {
   node_.machine().found_anew(ClusterId{node_.draw_random(), node_.draw_random() | 1},
                              has_every_write);
   if (!less) apply_up_to(node_.replica().last());
+  // The lost entries may include a revision floor, which can be further than the jump.
+  if (!has_every_write) has_served_ = false;
+  raised_in_ = {};  // the terms after the last entry will be used again
   listeners_.on_recovery();
   node_.machine().end_of_log();
   if (!node_.applied()) {

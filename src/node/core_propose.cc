@@ -204,8 +204,8 @@ void NodeCore::append_record(Instant now, SharedBytes& record) {
 }
 
 // Logs the clock's revision floor before the first write of a new cluster, and of one whose nodes
-// have all restarted, perhaps from older volumes. Each leader decides that once, because the record
-// of an earlier leader may have been lost. Requires: this node leads.
+// have all restarted, perhaps from older volumes, or that was recovered. Each leader decides that
+// once, because the record of an earlier leader may have been lost. Requires: this node leads.
 void NodeCore::raise_revision_to_clock(Instant now) {
   const Term term = node_.replica().term();
   if (raised_in_ == term || node_.awaits_raise() || membership_.is_handing_over()) return;
