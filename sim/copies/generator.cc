@@ -61,8 +61,14 @@ void Generator::bootstrap() {
     const bool non_voting = names_ >= setup.may_vote;
     site_.publish(site_.add(new_launch("n" + std::to_string(++names_), non_voting)));
   }
-  for (Host* const host : site_.originals()) host->options.join = cluster_list();
+  // A bootstrap needs an answer from every listed address, also from the node's own.
+  Hosts behind_nat;
+  for (Host* const host : site_.originals()) {
+    host->options.join = cluster_list();
+    if (std::exchange(host->options.is_behind_nat, false)) behind_nat.push_back(host);
+  }
   settle("the bootstrap");
+  for (Host* const host : behind_nat) host->options.is_behind_nat = true;
   take_backups();
 }
 
