@@ -62,7 +62,7 @@ constexpr const char* kHelp =
                   bootstrap, a shrink, or a last copy that waited
   --copies        copies and rolls back the directories of 1 to 5 durable voters, and
                   starts them with any address, list and resolver, beside honest
-                  restarts. 100 runs or more fail if they lack one kind of these
+                  restarts. 40 runs or more fail if they lack one kind of these
   --raise         starts the nodes from data directories of level 3 or 4, which
                   must rise to level 5; some members are dead or run an old release
   --small-rooms   gives nodes unequal rooms, in which most must drop their data to

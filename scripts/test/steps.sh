@@ -68,6 +68,7 @@ seed_modes=(
   '10 --from 1 --seconds 8 --nodes 8 --fleet' # larger fleets take too long for these steps
   '5 --from 1001 --seconds 8 --nodes 8 --fleet --disks'
   '100 --from 1 --seconds 40 --small' # CI gets 40 at once, which must see every kind of event
+  '100 --from 1 --seconds 50 --copies' # the same
   '60 --from 1 --seconds 8 --raise'
   '60 --from 1 --shards'
   '15 --from 20001 --shards --disks'

@@ -74,12 +74,18 @@ void Generator::bootstrap() {
 
 void Generator::play_episode() {
   using Episode = void (Generator::*)();
-  static constexpr Episode kHonest[] = {
-      &Generator::restart_in_place, &Generator::restart_without_dns,
-      &Generator::move_one,         &Generator::move_one,
-      &Generator::move_all,         &Generator::move_with_stray_list,
-      &Generator::repair_disk,      &Generator::change_members,
-      &Generator::change_members,   &Generator::suffer_outage};
+  static constexpr Episode kHonest[] = {&Generator::restart_in_place,
+                                        &Generator::restart_in_place,
+                                        &Generator::restart_without_dns,
+                                        &Generator::restart_without_dns,
+                                        &Generator::move_one,
+                                        &Generator::move_one,
+                                        &Generator::move_all,
+                                        &Generator::move_with_stray_list,
+                                        &Generator::repair_disk,
+                                        &Generator::change_members,
+                                        &Generator::change_members,
+                                        &Generator::suffer_outage};
   wait_up_to(seconds(2));
   if (site_.setup().is_reckless && random_.one_in(4)) return roll_back();
   if (random_.one_in(3)) return start_copies();

@@ -57,6 +57,10 @@ class Generator {
   bool settle(const std::string& after);
   void expect_in(Event event, const std::string& after);
   void wait_up_to(Duration most) { site_.wait(duration_up_to(random_, most)); }
+  template <class Item>
+  void erase_any(std::vector<Item>& items) {
+    items.erase(items.begin() + static_cast<std::ptrdiff_t>(random_.below(items.size())));
+  }
   Hosts shuffled(Hosts hosts);
   Hosts some_of(Hosts hosts);
   Host& any_original() { return *shuffled(site_.originals()).front(); }

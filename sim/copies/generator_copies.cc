@@ -21,9 +21,7 @@ constexpr size_t kCopiesMax = 5;
 
 // They are taken at any time, also in the middle of an episode.
 void Generator::take_backups() {
-  if (backups_.size() == kBackupsMax) {
-    backups_.erase(backups_.begin() + static_cast<std::ptrdiff_t>(random_.below(kBackupsMax)));
-  }
+  if (backups_.size() == kBackupsMax) erase_any(backups_);
   backups_.push_back(backup_of_now());
   site_.world().after(duration_up_to(random_, kBackupGapMax), [this] { take_backups(); });
 }
@@ -43,9 +41,7 @@ Generator::Backup Generator::draw_images() {
   };
   Backup images = draw_backup();
   const size_t count = random_.one_in(2) ? 1 : random_.between(1, kCopiesMax);
-  while (images.size() > count) {
-    images.erase(images.begin() + static_cast<std::ptrdiff_t>(random_.below(images.size())));
-  }
+  while (images.size() > count) erase_any(images);
   if (!random_.one_in(3)) return images;
   for (Image& image : images) {
     for (Image& other : draw_backup()) {
@@ -171,13 +167,19 @@ void Generator::restart_copy(Host& host) {
 // The nodes that keep their data are often away meanwhile, so that two histories grow and meet.
 void Generator::roll_back() {
   Backup images = draw_images();
+  if (!random_.one_in(3)) {
+    // All nodes but one, which have a quorum without it.
+    images = backup_of_now();
+    if (images.size() > 1) erase_any(images);
+    if (random_.one_in(3)) suffer_outage();
+  }
+  wait_up_to(seconds(3));
   std::erase_if(images, [&](const Image& image) {
     return site_.original_named(image.options.name) == nullptr;
   });
   if (images.empty()) return;
-  wait_up_to(seconds(3));
   verdict_.count(Event::kRollback);
-  const bool stops_all = !random_.one_in(3);
+  const bool stops_all = !random_.one_in(4);
   for (Host* const host : site_.originals()) {
     if (stops_all) take_down(*host);
   }
