@@ -212,7 +212,8 @@ constexpr Metric kMetrics[] = {
     {.name = "applied", .help = "The last log entry that is visible on this node.",
      .of_node = field<&NodeStatus::applied>},
     {.name = "revision",
-     .help = "The revision of the data. Each transaction that changes data adds one, and a restart of all nodes makes it jump.",
+     .help = "The revision of the data. Each transaction that changes data adds one, and a "
+             "restart of all nodes makes it jump.",
      .of_node = field<&NodeStatus::revision>},
     {.name = "members", .help = "Members of the cluster.",
      .of_node = field<&NodeStatus::members>},
