@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -22,7 +23,7 @@ bool refuses_leader(const Place& place) {
 // Three voters with a backup of each directory. The last place, the witness, is never rolled back.
 class RolledBack : public Script {
  public:
-  RolledBack() : Script(1, durable()) {
+  explicit RolledBack(uint64_t seed = 1) : Script(seed, durable()) {
     EXPECT_TRUE(found() && settle() && written(at(0), "key", "backup"));
     pass(1s);
     for (size_t i = 0; i < 2; ++i) backups_.push_back(at(i).disk().copy());
@@ -154,6 +155,32 @@ TEST(TwoHistories, TheyShareNoTerm) {
   s.rejoin(s.witness());
   EXPECT_TRUE(s.pass_until([&] { return refuses_leader(s.witness()); }, 5s))
       << "two histories share a term";
+}
+
+// A restart in the lost history has skipped terms too, perhaps more than the rollback does.
+TEST(TwoHistories, TheMajorityKeepsItsHistoryIfTheLostOneHasTheHigherTerm) {
+  size_t played = 0;
+  for (uint64_t seed = 1; seed <= 20 && played < 3; ++seed) {
+    RolledBack s(seed);
+    s.isolate(s.at(1));
+    s.witness().crash();
+    s.pass(2s);
+    s.witness().start();
+    s.pass(5s);
+    s.rejoin(s.at(1));
+    ASSERT_TRUE(s.settle());
+    s.write_often(5, "lost");
+    s.roll_back();
+    s.write_often(10, "new");
+    if (Script::term(s.witness()) < Script::term(s.new_leader())) continue;
+    ++played;
+    s.rejoin(s.witness());
+    s.pass(10s);
+    EXPECT_TRUE(refuses_leader(s.witness()));
+    EXPECT_EQ(Script::value(s.at(1), "key"), "new");
+    EXPECT_TRUE(s.written(s.at(0), "key", "newer"));
+  }
+  EXPECT_EQ(played, 3U);
 }
 
 // The witness is described, so only the voter's incarnation tells it to skip.

@@ -112,6 +112,12 @@ bool contradicts(const Situation& here, const AppendEntries& m) {
   return false;
 }
 
+// A snapshot can bring an entry of a term that this node has not entered. The leader of an earlier
+// term is then merely deposed.
+bool is_deposed(const Situation& here, Term of_leader) {
+  return of_leader < here.committed.term;
+}
+
 bool differ_in_one_server(const Configuration& a, const Configuration& b) {
   const std::vector<Server>& x = a.servers;
   const std::vector<Server>& y = b.servers;
@@ -162,7 +168,9 @@ std::optional<Verdict> Safeguards::judge_leader(const Situation& here, Term term
 
 Verdict Safeguards::judge(const Situation& here, NodeId, AppendEntries& m) {
   if (std::optional<Verdict> verdict = judge_leader(here, m.term, m.previous)) return *verdict;
-  if (stands(21, contradicts(here, m))) return refuse_leader();
+  if (stands(21, contradicts(here, m))) {
+    return is_deposed(here, m.term) ? drop() : refuse_leader();
+  }
   if (m.previous >= here.base) return {};
   // The sender's log may part from ours between the end of this message and the base.
   const bool has_shown_base = m.previous + m.entries.size() >= here.base ||
@@ -218,7 +226,9 @@ Verdict Safeguards::judge(const Situation& here, NodeId from, RequestVoteResult&
 
 Verdict Safeguards::judge(const Situation& here, NodeId, InstallSnapshot& m) {
   if (std::optional<Verdict> verdict = judge_leader(here, m.term, LogIndex())) return *verdict;
-  if (stands(21, contradicts(here, {m.token.index, m.token.term}))) return refuse_leader();
+  if (stands(21, contradicts(here, {m.token.index, m.token.term}))) {
+    return is_deposed(here, m.term) ? drop() : refuse_leader();
+  }
   // The engine passes over it, but not before it has lost hold of what it brings.
   if (stands(13, here.installing)) return drop();
   return {};

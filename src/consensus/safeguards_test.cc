@@ -705,6 +705,15 @@ TEST(Safeguards, F21TrustsNoOwnEntryBeforeASnapshotThatIsAheadOfTheLog) {
   EXPECT_EQ(c[3]->refused().id, NodeId(2));
 }
 
+TEST(Safeguards, F21ReportsNoLeaderWhoseTermEndedBeforeTheCommittedEntry) {
+  TestCluster c;
+  commit_twenty(c);
+  c[3]->note_applied({LogIndex(23), Term(3)});
+  c.give(1, 3, append(Term(2), 22, Term(2), 22, {record(Term(2), "never committed")}));
+  EXPECT_EQ(c[3]->last(), LogIndex(22));
+  EXPECT_EQ(c[3]->refused().id, NodeId());
+}
+
 // ---- F22 ----
 
 TEST(Safeguards, F22AcknowledgesOnlyWhatANewLeaderHasShown) {

@@ -152,8 +152,9 @@ void NodeCore::take(Instant now, const Peer& from, Frame&& frame) {
     reporter_.on_contact(now, from.id, frame.message);
     if (from.id == node_.replica().refused().id) [[unlikely]] {
       node_.leader_watch().on_refused_leader(now);
-      // The replica judges its own messages. The questions of discovery concern no history.
+      // The replica judges its own messages. Discovery and a recovery must see that it runs.
       if (!std::holds_alternative<RaftMessage>(frame.message) &&
+          !std::holds_alternative<SurvivorReport>(frame.message) &&
           !std::holds_alternative<node::Standing>(frame.message)) {
         return;
       }

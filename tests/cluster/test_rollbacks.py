@@ -32,7 +32,8 @@ class Rollbacks(WithDirectories):
             nodes.wait_equal_digests(cluster)
 
     def two_rolled_back(self):
-        """Returns n1 and n2, where `k` is `old` again, and n3, where it is `lost`."""
+        """Returns n1 and n2, where `k` is `old` again, and n3, where it is `lost`, and which
+        has been dumped as advised."""
         *others, witness = cluster = self.three()
         wait_durable(cluster)
         for node in others:
@@ -44,6 +45,13 @@ class Rollbacks(WithDirectories):
         start(*others)
         self.assertEqual(ask(others[0], "GET", "k"), b"old")
         wait_code(witness.start(), "wrong-cluster")
+
+        self.assertIn("`ram dump --stale`", witness.status()["health_advice"])
+        dump = self.nodes.directory / "witness.ram"
+        code, _, error = nodes.run("dump", "--stale", f"127.0.0.1:{witness.client_port}",
+                                   "-o", dump)
+        self.assertEqual(code, 0, error)
+        self.assertIn(b"lost", dump.read_bytes())
         return others, witness
 
     def test_the_operator_keeps_the_data_of_the_leader(self):
@@ -53,12 +61,6 @@ class Rollbacks(WithDirectories):
         self.assertRaises(resp.NotApplied, witness.ask, "GET", "k")
         ask(others[0], "SET", "k", "new")
 
-        self.assertIn("`ram dump --stale`", witness.status()["health_advice"])
-        dump = self.nodes.directory / "witness.ram"
-        code, _, error = nodes.run("dump", "--stale", f"127.0.0.1:{witness.client_port}",
-                                   "-o", dump)
-        self.assertEqual(code, 0, error)
-        self.assertIn(b"lost", dump.read_bytes())
         self.empty(witness)
         start(witness)
         self.assertEqual(ask(witness, "GET", "k"), b"new")

@@ -18,10 +18,11 @@ std::string other_history_reason(const LocalNode& node, Instant now) {
       server != nullptr ? decode_description(server->description) : std::nullopt;
   return "the leader " + (leader ? leader->name + " " : "") +
          "lacks writes that this node has committed, probably because data directories were rolled "
-         "back or restored; to keep the leader's data, save this node's with `ram dump --stale`, "
-         "and restart this node with an empty data directory; to keep this node's data, stop the "
-         "other nodes, run `ram recover --others-are-dead` here, and start them with empty data "
-         "directories (docs/operating/recover.md)";
+         "back or restored; save this node's data now with `ram dump --stale`, because an election "
+         "or a restart can replace it. To keep the leader's data, then restart this node with an "
+         "empty data directory. To keep this node's, stop the other nodes together, run `ram "
+         "recover --others-are-dead` here, and start them with empty data directories "
+         "(docs/operating/recover.md)";
 }
 
 }  // namespace ram::node
