@@ -122,12 +122,13 @@ void Site::resolve_list(Host& host, uint64_t life) {
     for (const std::string& name : host.options.join) {
       if (!host.runs() || host.place.life() != life) return;
       if (!is_dns_name(name)) continue;
-      if (links_.resolve(host, name).empty()) {
+      const std::string endpoint = links_.resolve(host, name);
+      if (endpoint.empty()) {
         is_complete = false;
         continue;
       }
-      host.place.deliver([name](node::NodeCore& core, Instant now) {
-        core.membership().resolved(now, name, {name});
+      host.place.deliver([name, endpoint](node::NodeCore& core, Instant now) {
+        core.membership().resolved(now, name, {name}, {endpoint});
       });
     }
     if (!is_complete) world_.after(kLookupInterval, [=, this, &host] { resolve_list(host, life); });
