@@ -7,7 +7,7 @@ import unittest
 import nodes
 import resp
 from test_disk_recovery import ask, recover, wait_no_quorum
-from test_identity import WithDirectories, codes, start, wait_code, wait_durable
+from test_identity import WithDirectories, codes, start, stop, wait_code, wait_durable
 
 
 class Rollbacks(WithDirectories):
@@ -46,10 +46,10 @@ class Rollbacks(WithDirectories):
         self.assertEqual(ask(others[0], "GET", "k"), b"old")
         wait_code(witness.start(), "wrong-cluster")
 
-        self.assertIn("`ram dump --stale`", witness.status()["health_advice"])
+        self.assertIn("`ram dump --data-dir`", witness.status()["health_advice"])
+        stop(witness)
         dump = self.nodes.directory / "witness.ram"
-        code, _, error = nodes.run("dump", "--stale", f"127.0.0.1:{witness.client_port}",
-                                   "-o", dump)
+        code, _, error = nodes.run("dump", "--data-dir", self.directory(witness), "-o", dump)
         self.assertEqual(code, 0, error)
         self.assertIn(b"lost", dump.read_bytes())
         return others, witness
@@ -69,9 +69,10 @@ class Rollbacks(WithDirectories):
     def test_the_operator_keeps_the_data_of_the_node(self):
         others, witness = self.two_rolled_back()
         self.assertIn("`ram recover --others-are-dead`", witness.status()["health_advice"])
+        stop(witness)
         for node in others:
             self.empty(node)
-        wait_no_quorum(witness)
+        wait_no_quorum(witness.start())
         nodes.wait_until(lambda: recover(witness, "--others-are-dead")[0] == 0, "it recovers")
         start(*others)
         for node in (*others, witness):

@@ -18,10 +18,10 @@ std::string other_history_reason(const LocalNode& node, Instant now) {
       server != nullptr ? decode_description(server->description) : std::nullopt;
   return "the leader " + (leader ? leader->name + " " : "") +
          "lacks writes that this node has committed, probably because data directories were rolled "
-         "back or restored; save this node's data now with `ram dump --stale`, because an election "
-         "or a restart can replace it. To keep the leader's data, then restart this node with an "
-         "empty data directory. To keep this node's, stop the other nodes together, run `ram "
-         "recover --others-are-dead` here, and start them with empty data directories "
+         "back or restored; stop this node now, because an election can replace its data, and save "
+         "that with `ram dump --data-dir`. To keep the leader's data, start this node with an "
+         "empty data directory. To keep this node's, stop the other nodes, start this one, run "
+         "`ram recover --others-are-dead` here, and start the others with empty data directories "
          "(docs/operating/recover.md)";
 }
 
