@@ -222,7 +222,10 @@ class SlowTransfer {
   static constexpr uint64_t kBytesPerMs = 125;
 
   SlowTransfer(Cluster& cluster, Place& sender, size_t bytes)
-      : cluster_(cluster), sender_(sender), bytes_(bytes), began_(cluster.now()) {
+      : cluster_(cluster), sender_(sender), bytes_(bytes) {
+    // A simulated link is reported as new when its first frame has arrived, which repeats that.
+    cluster.time_of_write(sender);
+    began_ = cluster.now();
     for (const Place* to : cluster.but(sender)) {
       cluster.network().limit(sender.number(), to->number(), kBytesPerMs);
     }
@@ -246,7 +249,7 @@ class SlowTransfer {
   Cluster& cluster_;
   Place& sender_;
   const size_t bytes_;
-  const WorldTime began_;
+  WorldTime began_{};
   size_t copies_ = 0;
 };
 
