@@ -253,7 +253,9 @@ size_t Link::read(std::string_view unread) {
   if (!answer.ok()) {
     attempt_failed(answer.status().message(), /*ask_rarely=*/true);
   } else if (!answer->source) {
-    if (events_->on_refusal) events_->on_refusal(answer->reason);
+    // A refusal can cost a node its member id. A node that refuses keeps its socket open until this
+    // one closes, so its user can be checked.
+    if (events_->on_refusal && check_user().ok()) events_->on_refusal(answer->reason);
     note_rejection("refused by it: " + printable(answer->reason));
     attempt_failed(rejection(), /*ask_rarely=*/true);
   } else if (required_ && answer->source != required_) {

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/platform.h"
 #include "base/random.h"
 #include "net/frame.h"
 #include "net/inbound.h"
@@ -153,6 +154,42 @@ TEST_F(PeerSecurityTest, UnauthenticatedInputIsIgnored) {
     EXPECT_EQ(heard, "");
     EXPECT_EQ(inbound->links(), 0);
   }
+}
+
+// The owner of a closed socket is unknown, so it stands for another user here.
+TEST_F(PeerSecurityTest, OnlyARefusalOfTheSameUserIsHeeded) {
+  const int table = platform::open_socket_table();
+  if (table < 0) GTEST_SKIP() << "this system cannot tell who owns a socket";
+  ::close(table);
+  alices = knowing("alice", "");
+  size_t heeded = 0;
+  const auto dial_at = [&](uint16_t port) {
+    LinkOptions options{.to = {"127.0.0.1", port},
+                        .self = {.source = kAlice, .address = "127.0.0.1:1", .name = "alice"}};
+    options.security = alices.get();
+    LinkEvents events;
+    events.on_refusal = [&heeded](std::string_view) { ++heeded; };
+    link = std::make_unique<Link>(loop, random, log, options, std::move(events));
+  };
+
+  RawListener listener;
+  dial_at(listener.address().port);
+  std::unique_ptr<RawPeer> stranger;
+  ASSERT_TRUE(run_until(loop, [&] {
+    loop.wake();
+    if (stranger == nullptr) stranger = listener.accept();
+    return stranger != nullptr && stranger->receive() && stranger->got.ends_with("alice");
+  }));
+  stranger->send(std::string(preamble()) +
+                 frame_bytes(FrameKind::kAnswer, encode(HelloAnswer{.reason = "no"})));
+  stranger->close();
+  EXPECT_EQ(trouble(), "refused by it: no");
+  EXPECT_EQ(heeded, 0U);
+
+  listen(knowing("bob", kSecret));
+  dial_at(inbound->port());
+  EXPECT_TRUE(trouble().starts_with("refused by it: "));
+  EXPECT_EQ(heeded, 1U);
 }
 
 TEST_F(PeerSecurityTest, WhileTheSecretIsIntroducedAllTalk) {
