@@ -85,9 +85,12 @@ Status keep_if_much_larger(const std::string& name, uint64_t new_bytes) {
   const std::string shrunk = "the new dump has " + format_size(new_bytes) + ", and the old " +
                              name + " has " + format_size(old_bytes);
   struct stat earlier {};
-  if (lstat(kept.c_str(), &earlier) == 0 && earlier.st_size > old.st_size &&
-      earlier.st_mtime > (wall_ms() - kProtectedFor.count()) / 1000) {
-    note("dump", shrunk + "; if data was lost, restore " + kept + ", which is larger than both");
+  const bool has_earlier = lstat(kept.c_str(), &earlier) == 0;
+  const bool is_recent = earlier.st_mtime > (wall_ms() - kProtectedFor.count()) / 1000;
+  // With the same inode, a concurrent dump has just kept this file, and may replace `name` now.
+  if (has_earlier &&
+      (earlier.st_ino == old.st_ino || (earlier.st_size > old.st_size && is_recent))) {
+    note("dump", shrunk + "; if data was lost, restore " + kept + ", which was kept earlier");
     return {};
   }
   (void)unlink(kept.c_str());
