@@ -33,7 +33,8 @@ std::string as_no_quorum(std::string_view line) {
 // Their callers share one connection, so a stopped burst would fail unrelated commands. ioredis
 // also relies on CLUSTERDOWN to retry a single command. A framework can append its own name.
 bool never_repeats_applied_writes(std::string_view library) {
-  return library.starts_with("ioredis") || library.starts_with("node-redis");
+  return library.starts_with("ioredis") || library.starts_with("node-redis") ||
+         library.starts_with("Lettuce") || library.starts_with("SE.Redis");
 }
 
 // Null: the write has no result yet.
@@ -168,7 +169,9 @@ void Pipeline::note_script_replies(const Transaction& scripts,
 void Pipeline::review_error(size_t begin) {
   const std::string_view error = std::string_view(output_.tail()).substr(begin);
   const bool is_unavailable = says_unavailable(error);
-  if (!is_unavailable && !says_try_again(error)) return;
+  // A healthy cluster says TRYAGAIN too, and only this library repeats a pipeline after it.
+  const bool is_repeated = says_try_again(error) && client_.library_name.starts_with("go-redis");
+  if (!is_unavailable && !is_repeated) return;
   if (is_stopped_by_outage() || client_.skips_this_reply) return;
   const size_t end = error.find("\r\n");
   outage_error_ = error.substr(1, end - 1);

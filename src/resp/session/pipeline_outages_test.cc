@@ -199,11 +199,14 @@ TEST_F(Outages, TryAgainForTheFirstWriteStopsTheBurstAndKeepsItsWord) {
   EXPECT_EQ(codes(library("go-redis"), script_ + "INCR n\r\n"), "-TRYAGAIN -TRYAGAIN");
   fail_writes({Status(), Status::overloaded("a queue is full")});
   EXPECT_EQ(codes(library("go-redis"), "INCR n\r\n" + script_ + "INCR n\r\n"), ":1 -TRYAGAIN :2");
+  fail_writes({Status::overloaded("a queue is full")});
+  EXPECT_EQ(codes(library(""), script_ + "INCR n\r\n"), "-TRYAGAIN :3") << "only go-redis repeats";
 }
 
 TEST_F(Outages, ALibraryWhoseCallersShareAConnectionLosesOnlyTheFailedCommand) {
   fail_reads();
-  for (const char* const name : {"ioredis", "ioredis(bullmq)", "node-redis"}) {
+  for (const char* const name :
+       {"ioredis", "ioredis(bullmq)", "node-redis", "Lettuce", "SE.Redis"}) {
     TestClient& client = library(name);
     EXPECT_EQ(codes(client, "GET down\r\nSET down 1\r\n"), "-CLUSTERDOWN +OK") << "it sees more";
     EXPECT_EQ(codes(client, "SET a 1\r\nGET down\r\n"), "+OK -CLUSTERDOWN") << "it sees more";
