@@ -75,6 +75,9 @@ class Network {
   // `address` is that of a member, whose process is `incarnation`. If that has connected to this
   // node, the links to `address` may dial it without DNS. Call it with each heartbeat.
   virtual void locate(const std::string& /*address*/, NodeId /*incarnation*/) {}
+  // The configuration names `incarnation` at `address`, so it is no clone. While DNS fails, the
+  // links may dial where it was last reached. Call it with each heartbeat.
+  virtual void note_described(const std::string& /*address*/, NodeId /*incarnation*/) {}
   // Returns the latest result of dialling this node's advertised address. The first call starts the
   // attempts, which go on until end_own_address_probe().
   virtual OwnAddress probe_own_address() { return OwnAddress::kNoAnswer; }

@@ -99,6 +99,9 @@ class PeerLinks final : public Network, private PeerRoutes::Io {
   bool is_running(const std::string& address) const override;
   std::string reached_at(const std::string& address, NodeId incarnation) const override;
   void locate(const std::string& address, NodeId incarnation) override;
+  void note_described(const std::string& address, NodeId incarnation) override {
+    routes_.note_described(address, incarnation);
+  }
   OwnAddress probe_own_address() override {
     return clone_check_.probe(timeouts_.link_step, security_.get());
   }

@@ -108,10 +108,7 @@ std::vector<std::string> PeerRoutes::on_up(Instant now, const std::string& addre
     addresses.push_back(alias);
   }
   if (lane == Lane::kControl) {
-    for (const std::string& one : addresses) {
-      follow_control(one);
-      note_reached(one);
-    }
+    for (const std::string& one : addresses) follow_control(one);
   }
   return addresses;
 }
@@ -204,7 +201,6 @@ void PeerRoutes::locate(Instant now, const std::string& address, NodeId incarnat
   }
   set_shortcut(address, Lane::kControl, shortcut_by_claim(address, member));
   follow_control(address);
-  note_reached(address);
 }
 
 NodeId PeerRoutes::only_claimant(const std::string& address, const Member& member) const {
@@ -304,11 +300,13 @@ std::shared_ptr<net::KnownEndpoints> PeerRoutes::known_of(const std::string& add
 }
 
 // Any other process that answers there may be a clone, or have taken over an old IP address.
-void PeerRoutes::note_reached(const std::string& address) {
-  const auto member = members_.find(address);
-  const Route* const control = live_control(address);
-  if (member == members_.end() || control == nullptr) return;
-  if (control->peer == member->second.incarnation) known_.at(address)->on_reached(control->reached);
+void PeerRoutes::note_described(const std::string& address, NodeId incarnation) {
+  const auto found = routes(Lane::kControl).find(address);
+  if (found == routes(Lane::kControl).end()) return;
+  // The link may be down already, because the member can stop just after it was described.
+  const Route* const up = live(found->second, Lane::kControl);
+  const Route& route = up != nullptr ? *up : found->second;
+  if (route.peer == incarnation) known_.at(address)->on_reached(route.reached);
 }
 
 }  // namespace ram::node

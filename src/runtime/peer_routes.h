@@ -14,7 +14,7 @@
 // 4. A route is dialled again, once, when another node than its peer claims its address.
 // 5. A name that may lead to the wrong node is looked up at each review. It is dialled again only
 //    if the answer lacks the IP address that it has reached.
-// 6. If DNS fails, a name is dialled where its member's incarnation was last reached, and then at
+// 6. If DNS fails, a name is dialled where its described incarnation was last reached, and then at
 //    the last answer. Both outlast the route. So a peer that has not moved needs no DNS.
 //
 // It does no I/O, and reads no clock. Not thread-safe.
@@ -75,6 +75,8 @@ class PeerRoutes {
   // `address` is that of a member, whose process is `incarnation`. Call it with each heartbeat.
   // Without an id: a process that has the member's data has just spoken from `address`.
   void locate(Instant now, const std::string& address, NodeId incarnation);
+  // As Network::note_described().
+  void note_described(const std::string& address, NodeId incarnation);
   void forget(const std::string& address);
   // Drops unused routes, and applies rules 2 and 5. Call it periodically.
   void review(Instant now);
@@ -139,7 +141,6 @@ class PeerRoutes {
   const Route* live_control(const std::string& address) const;
   void dial(const std::string& address, Lane lane, Route& route);
   std::shared_ptr<net::KnownEndpoints> known_of(const std::string& address);
-  void note_reached(const std::string& address);
   void set_shortcut(const std::string& address, Lane lane,
                     const std::optional<net::Shortcut>& shortcut);
   void follow_control(const std::string& address);

@@ -285,6 +285,7 @@ class Cluster {
     }
     if (from.stage == Stage::kMember && to.known_id) {
       process.routes.locate(network_.now, to.name, to.known_id);
+      process.routes.note_described(to.name, to.known_id);
     }
   }
 

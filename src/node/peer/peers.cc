@@ -155,6 +155,7 @@ std::vector<NodeId> Peers::beat(Instant now, bool leads) {
     const auto* const resumed = incarnations_.find(server.id);
     const bool is_newer = resumed != nullptr && resumed->starts > starts_of(server);
     network_.locate(address_in(server), is_newer ? resumed->incarnation : incarnation_of(server));
+    network_.note_described(address_in(server), incarnation_of(server));
   }
   if (leads && !near.empty()) {
     const NodeId by = trial_carrier(near);
