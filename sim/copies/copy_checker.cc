@@ -161,7 +161,7 @@ void CopyChecker::check_membership(Host& host) {
   const Host* const leader = site_.leader();
   if (leader == nullptr || host.replica() == nullptr) return;
   if (node::find_incarnation(leader->replica()->latest(), host.place.id()) == nullptr) return;
-  if (!host.copy->may_join || host.place.core().node().starts() != 0) {
+  if (!host.copy->may_join || host.replica()->id() == host.copy->member) {
     return verdict_.report(Fault::kCopyGotIn, host.label() + " gets into its original's cluster");
   }
   site_.world().line("ADMITTED is ", host.label());

@@ -4,6 +4,7 @@
 #include <chrono>
 
 #include "machine/digest.h"
+#include "node/peer/member_description.h"
 #include "sim/workloads/calls.h"
 #include "store/reading.h"
 
@@ -111,15 +112,23 @@ void HistoryChecker::on_pass(Host& host) {
                       " has other data than the replica that applied it first");
 }
 
+// After an undetectable start, two originals may each have a whole cluster with the other's copy.
+// So an original whose seat another process holds is not compared.
 void HistoryChecker::check_replicas() {
-  const Hosts originals = site_.originals();
-  const bool is_all_ok = std::ranges::all_of(
-      originals, [](const Host* host) { return has_health(*host, Health::kOk); });
+  Hosts originals = site_.originals();
+  const Host* const leader = site_.leader();
+  const auto is_ok = [](const Host* host) { return has_health(*host, Health::kOk); };
+  if (leader == nullptr || !std::ranges::all_of(originals, is_ok)) return;
+  std::erase_if(originals, [&](const Host* host) {
+    const consensus::Configuration& members = leader->replica()->latest();
+    const consensus::Server* const seat = members.find(host->replica()->id());
+    return seat != nullptr && node::incarnation_of(*seat) != host->place.id();
+  });
   for (const Write& write : acknowledged_) {
     const auto holders = std::ranges::count_if(originals, [&](const Host* host) {
       return host->replica() != nullptr && has_key(*host, write.key);
     });
-    if (!is_all_ok || holders == 0 || holders == std::ssize(originals)) continue;
+    if (holders == 0 || holders == std::ssize(originals)) continue;
     return verdict_.report(Fault::kUnreportedHistories,
                            "all replicas are `ok`, and only some have write number " + write.key +
                                site_.describe_hosts());

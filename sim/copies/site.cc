@@ -186,7 +186,10 @@ void Site::start(Host& host) {
   host.fallbacks.clear();
   host.askers = node::Askers(host.place.clock().now() + node::kListeningTime);
   if (host.copy) {
-    host.copy->must_know = host.copy->may_join = false;
+    // One that has begun to join has stored a new member id.
+    const NodeId stored = host.place.disk().member();
+    host.copy->may_join = host.copy->may_join && stored && stored != host.copy->member;
+    host.copy->must_know = false;
     host.copy->watched_since.clear();
   }
   host.place.set_enabled(true);
