@@ -99,8 +99,9 @@ void CopyChecker::look_at_barred(Host& host) {
     return other != &host && other->copy->is_barred && other->replica() != nullptr;
   });
   const bool is_watched_from_start = site_.world().now() - watched <= host.started + kLookInterval;
-  if (copy.must_know || has_drill || watched < kReportTime || !is_watched_from_start) return;
+  if (copy.must_know || watched < kReportTime || !is_watched_from_start) return;
   copy.must_know = true;
+  if (has_drill) return;
   verdict_.count(Event::kCopyBarred);
   check_report(host);
 }
