@@ -56,7 +56,9 @@ void CopyChecker::look() {
 bool CopyChecker::is_witness(const Host& witness, const Host& host) const {
   if (!witness.is_active() || !host.dialled.contains(witness.number())) return false;
   if (!site_.is_network_sound()) return false;
-  if (host.copy->is_barred) return true;
+  if (host.copy->is_barred) {
+    return witness.place.core().node().follows_log(witness.place.clock().now());
+  }
   const Host* const original = site_.original_named(host.copy->original);
   if (original == nullptr || !original->is_active()) return false;
   if (original->replica()->id() != host.copy->member) return false;

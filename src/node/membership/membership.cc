@@ -453,6 +453,11 @@ void Membership::on_message(Instant now, const Peer& from, const Heading& headin
     // This reads every description. For a repeat, the terms of the last heartbeat will do.
     if (!admission_.has_asked(from.id)) set_entry_terms();
     answer = admission_.on_request(now, from.id, request, node_.replica());
+    // A member's described address may be barred, and its original may run there.
+    if (answer.kind == JoinAnswer::Kind::kFetch && node_.peers().has_bar() &&
+        !node_.peers().may_call(answer.address)) {
+      answer.address = node_.options().address;
+    }
     snapshots_.backpressure().on_joiner(node_.context(now), from.id, request, answer);
     if (answer.kind != JoinAnswer::Kind::kRefused && !may_vote(request.description)) {
       answer.reason = kAcceptsNonVoting;
