@@ -92,6 +92,7 @@ TEST_F(ConnectionTest, ManyConnectionsShareOneFenceAndOneCommit) {
 }
 
 TEST_F(ConnectionTest, AFailedFenceFailsItsReadsOnly) {
+  ask("CLIENT SETINFO LIB-NAME ioredis");  // for which an error changes no other reply
   int asked = 0;
   fake_node().fence_status = [&] {
     return ++asked == 1 ? Status::unavailable("no leader") : Status();
@@ -142,6 +143,7 @@ TEST_F(ConnectionTest, ConnectionsThatShareALeaseCheckGetTheirOwnAnswers) {
 }
 
 TEST_F(ConnectionTest, OnlyTheReadOfAPendingKeyNeedsTheBarrier) {
+  ask("CLIENT SETINFO LIB-NAME ioredis");  // for which an error changes no other reply
   fake_node().lease = true;
   fake_node().pending_key = "pending";
   fake_node().fence_status = [] { return Status::unavailable("no leader"); };

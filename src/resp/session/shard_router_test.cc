@@ -223,7 +223,9 @@ TEST_F(ShardRouting, AHoldCountsFromTheStartOfTheState) {
   EXPECT_EQ(ask("INCR b\r\nGET a\r\nINCR b"), ":1\r\n");
   clock_.pass(kClientPatience / 2);
   wake_all();
-  EXPECT_THAT(clients_[0]->replies(), testing::AllOf(StartsWith(kUnserved), EndsWith(":2\r\n")));
+  EXPECT_THAT(clients_[0]->replies(),
+              testing::AllOf(StartsWith("-NOQUORUM "), HasSubstr("Hash slot not served: "),
+                             EndsWith(":2\r\n")));
   EXPECT_THAT(ask("GET a"), StartsWith(kUnserved));
 }
 

@@ -35,6 +35,9 @@ Waiting wait_for_keys(const Table& table, std::shared_ptr<Consumer> consumer, Ke
       batch = one->take(moment, keys);
     }
     if (batch.empty()) return done(true);
+    if (const Status failed = fake.write_status ? fake.write_status() : Status(); !failed.ok()) {
+      return done(failed);
+    }
     Result<BatchResult> result = fake.cluster().commit(std::move(batch));
     result.ok() ? done(one->accept(std::move(*result))) : done(result.status());
   });
