@@ -173,7 +173,7 @@ void Site::start(Host& host) {
   if (host.runs() || std::ranges::count(in_use_, &host) == 0) return;
   std::string view;
   for (const auto& [address, endpoint] : host.options.own_view) {
-    view += "; " + address + " leads to " + endpoint;
+    view.append("; ").append(address).append(" leads to ").append(endpoint);
   }
   world_.line("START ", host.label(), " as ", host.options.address,
               host.options.non_voting ? ", non-voting" : "",
