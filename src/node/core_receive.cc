@@ -46,6 +46,14 @@ bool may_have_moved(const LocalNode& node, const Heading& heading) {
          node.applied() < node.replica().committed_configuration_index();
 }
 
+bool has_silent_member_at(const LocalNode& node, Instant now, const std::string& address) {
+  return std::ranges::any_of(node.replica().latest().servers, [&](const consensus::Server& server) {
+    if (server.id == node.id() || node.peers().address_of(server.id) != address) return false;
+    const std::optional<Instant> heard = node.peers().last_heard(server.id);
+    return !heard || now - *heard >= node.timeouts().silence;
+  });
+}
+
 template <class Part, class Message>
 concept Handles = requires(Part part, Peer from, Heading heading, Message message) {
   part.on_message(Instant(), from, heading, message);
@@ -63,10 +71,11 @@ void NodeCore::route(Instant now, const Peer& from, const Heading& heading, Mess
     recovery_.answer_if_left_behind(now, from, heading.cluster);
   } else if constexpr (std::is_same_v<Message, node::Standing>) {
     recovery_.on_standing(from, message);
-    // Only a node that restarts from its disk names the cluster when it asks. It checks that it is
-    // no clone, so its answers need not wait for DNS.
+    // Only a node that restarts from its disk names the cluster when it asks. Its answers need not
+    // wait for DNS, unless the member is still heard: a clone would then divert that member's
+    // links.
     if (message.question && node_.has_replica() && heading.cluster == node_.cluster() &&
-        std::ranges::count(node_.peers().addresses_of_members(), from.address) > 0) {
+        has_silent_member_at(node_, now, from.address)) {
       node_.peers().locate(from.address);
     }
   }
