@@ -31,13 +31,16 @@ class Rollbacks(WithDirectories):
             ask(cluster[0], "SET", "k", value)
             nodes.wait_equal_digests(cluster)
 
-    def two_rolled_back(self):
+    def two_rolled_back(self, restarts=False):
         """Returns n1 and n2, where `k` is `old` again, and n3, where it is `lost`, and which
         has been dumped as advised."""
         *others, witness = cluster = self.three()
         wait_durable(cluster)
         for node in others:
             self.back_up(node)
+        if restarts:
+            stop(*cluster)
+            start(*cluster)
         self.write(cluster, "lost")
         witness.kill()
         for node in others:
@@ -78,6 +81,13 @@ class Rollbacks(WithDirectories):
         for node in (*others, witness):
             self.assertEqual(ask(node, "GET", "k"), b"lost")
             self.assertNotIn("wrong-cluster", codes(node))
+
+    def test_the_majority_keeps_its_quorum_if_the_lost_history_has_a_restart(self):
+        others, witness = self.two_rolled_back(restarts=True)
+        ask(others[0], "SET", "k", "new")
+        self.empty(witness)
+        start(witness)
+        self.assertEqual(ask(witness, "GET", "k"), b"new")
 
     def test_volumes_from_different_moments_keep_a_quorum(self):
         cluster = self.three()

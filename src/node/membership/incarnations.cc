@@ -20,6 +20,12 @@ bool is_superseded(const consensus::Server* server, NodeId incarnation, uint64_t
          incarnation_of(*server) != incarnation;
 }
 
+bool is_old_copy(const LocalNode& node, const Heading& heading) {
+  return node.has_replica() && heading.cluster == node.cluster() &&
+         is_superseded(node.replica().committed().find(heading.source), heading.sender(),
+                       heading.source_starts);
+}
+
 template <class... Kinds>
 bool is_one_of_kinds(const PeerMessage& message) {
   return (std::holds_alternative<Kinds>(message) || ...);
@@ -46,7 +52,14 @@ bool Incarnations::admit(Instant now, const std::string& address, Frame& frame) 
   const Heading& heading = frame.heading;
   // It may come from this node's own member id, and is never answered.
   if (std::holds_alternative<IncarnationRefused>(frame.message)) return true;
-  if (!listens_to(now, address, heading) || !fits_this_incarnation(frame)) return false;
+  if (!listens_to(now, address, heading)) {
+    // An old copy that leads has a majority that was rolled back.
+    if (leader_news_in(frame.message) != nullptr && is_old_copy(node_, heading)) {
+      node_.leader_watch().on_refused_leader(now);
+    }
+    return false;
+  }
+  if (!fits_this_incarnation(frame)) return false;
   if (!node_.is_described() && is_above_own_level(frame)) {
     give_up(Reason::kOutdated);
     return false;
@@ -74,8 +87,7 @@ bool Incarnations::listens_to(Instant now, const std::string& address, const Hea
     const auto refuse = [&](Reason reason) {
       if (!address.empty()) node_.peers().reply(address, heading, IncarnationRefused{reason});
     };
-    if (is_ours &&
-        is_superseded(node_.replica().committed().find(member), sender, heading.source_starts)) {
+    if (is_old_copy(node_, heading)) {
       refuse(Reason::kSuperseded);
       return false;
     }
@@ -202,12 +214,14 @@ void Incarnations::check_own(Instant now) {
   node_.wake();
 }
 
-void Incarnations::on_message(Instant /*now*/, const Peer& /*from*/, const Heading& heading,
+void Incarnations::on_message(Instant now, const Peer& /*from*/, const Heading& heading,
                               const IncarnationRefused& refusal) {
   if (!node_.accepts(heading) || !node_.has_disk()) return;
   if (heading.addressee() != node_.incarnation()) return;
   // A deposed leader may not know of this node's description.
   if (node_.is_described() && refusal.reason != Reason::kSuperseded) return;
+  // After a rollback of the majority, one node with the lost history must not stop the cluster.
+  if (node_.is_described() && node_.leader() && !node_.no_quorum(now)) return;
   give_up(refusal.reason);
 }
 

@@ -7,7 +7,8 @@
 namespace ram::node {
 
 bool hears_other_history(const LocalNode& node, Instant now) {
-  return node.replica().refused().id &&
+  // A leader on an old copy is refused before the replica sees it.
+  return (node.replica().refused().id || node.no_quorum(now)) &&
          node.leader_watch().refused_leader_heard() > now - node.timeouts().no_quorum;
 }
 
