@@ -6,6 +6,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -20,11 +21,13 @@ bool refuses_leader(const Place& place) {
   return std::ranges::count(place.status().reasons, HealthCode::kWrongCluster, &HealthReason::code);
 }
 
-// Three voters with a backup of each directory. The last place, the witness, is never rolled back.
+// Three voters with a backup of each directory. The last place, the witness, follows, and is never
+// rolled back.
 class RolledBack : public Script {
  public:
   explicit RolledBack(uint64_t seed = 1) : Script(seed, durable()) {
     EXPECT_TRUE(found() && settle() && written(at(0), "key", "backup"));
+    if (leads(witness())) replace_leader();
     pass(1s);
     for (size_t i = 0; i < 2; ++i) backups_.push_back(at(i).disk().copy());
   }
@@ -56,12 +59,24 @@ class RolledBack : public Script {
   }
   void start_majority() {
     start_all();
-    EXPECT_TRUE(pass_until([&] {
-      return at(0).status().state == NodeState::kOk && at(1).status().state == NodeState::kOk;
-    }));
+    const auto is_ok = [&](size_t i) { return at(i).status().state == NodeState::kOk; };
+    EXPECT_TRUE(poll([&] { return is_ok(0) && is_ok(1); }, 30s));
+  }
+  bool refuses_within(Duration span) {
+    return poll([&] { return refuses_leader(witness()); }, span);
+  }
+  bool stops_refusing_within(Duration span) {
+    return poll([&] { return !refuses_leader(witness()); }, span);
   }
 
  private:
+  // A status costs too much for the short steps of pass_until().
+  bool poll(const std::function<bool()>& condition, Duration at_most) {
+    for (const WorldTime end = now() + at_most; !condition(); pass(20ms)) {
+      if (now() >= end || !failure().empty()) return false;
+    }
+    return true;
+  }
   Place& leader_or(Place& old) {
     for (size_t i = 0; i < 3; ++i) {
       if (&at(i) != &old && leads(at(i))) return at(i);
@@ -80,11 +95,10 @@ TEST(TwoHistories, TheNodeThatHasTheLostWritesStaysOut) {
     s.write_often(new_writes, "new");
     const NodeId incarnation = s.witness().id();
     s.rejoin(s.witness());
-    ASSERT_TRUE(s.pass_until([&] { return refuses_leader(s.witness()); }, 5s))
-        << "a node follows another history";
+    ASSERT_TRUE(s.refuses_within(5s)) << "a node follows another history";
     s.evict(s.new_leader(), s.witness());
     ASSERT_TRUE(s.pass_until([&] { return s.members_are(s.new_leader(), {&s.at(0), &s.at(1)}); }));
-    EXPECT_FALSE(s.pass_until([&] { return !refuses_leader(s.witness()); }, 10s));
+    EXPECT_FALSE(s.stops_refusing_within(10s));
     EXPECT_EQ(s.witness().id(), incarnation);
     EXPECT_EQ(s.witness().status().health, Health::kDown);
     EXPECT_EQ(Script::value(s.witness(), "key"), "lost");
@@ -92,13 +106,12 @@ TEST(TwoHistories, TheNodeThatHasTheLostWritesStaysOut) {
 
     s.at(0).crash();
     s.at(1).crash();
-    EXPECT_TRUE(s.pass_until([&] { return !refuses_leader(s.witness()); }, 5s));
+    EXPECT_TRUE(s.stops_refusing_within(5s));
   }
 }
 
 TEST(TwoHistories, AWriteCountsOnceItIsApplied) {
   RolledBack s;
-  if (Script::leads(s.witness())) s.replace_leader();
   // The witness learns that the write is stable, but not from Raft.
   const LogIndex backup = s.witness().core().applied();
   s.lose([&](size_t, size_t to, const node::Frame& frame) {
@@ -110,8 +123,7 @@ TEST(TwoHistories, AWriteCountsOnceItIsApplied) {
   s.roll_back();
   s.lose(nullptr);
   s.rejoin(s.witness());
-  EXPECT_TRUE(s.pass_until([&] { return refuses_leader(s.witness()); }, 5s))
-      << "an applied entry is replaced";
+  EXPECT_TRUE(s.refuses_within(5s)) << "an applied entry is replaced";
 }
 
 // The leader's first message is beyond the witness's log, so the witness cannot judge it.
@@ -123,7 +135,7 @@ TEST(TwoHistories, TheStableIndexOfARefusedLeaderIsForgotten) {
   s.new_leader().crash();
   s.start_majority();
   s.rejoin(s.witness());
-  ASSERT_TRUE(s.pass_until([&] { return refuses_leader(s.witness()); }, 5s));
+  ASSERT_TRUE(s.refuses_within(5s));
   EXPECT_EQ(s.witness().core().node().stable(), s.witness().core().applied());
 }
 
@@ -141,7 +153,7 @@ TEST(TwoHistories, AHeartbeatFromBeforeTheRollbackGetsNoLaterEntryAcknowledged) 
   EXPECT_LT(leader.match(s.witness().member()), leader.barrier())
       << "entries are acknowledged by a node that lacks them";
   s.lose(nullptr);
-  EXPECT_TRUE(s.pass_until([&] { return refuses_leader(s.witness()); }, 5s));
+  EXPECT_TRUE(s.refuses_within(5s));
 }
 
 TEST(TwoHistories, TheyShareNoTerm) {
@@ -153,8 +165,7 @@ TEST(TwoHistories, TheyShareNoTerm) {
   s.roll_back();
   s.write_often(40, "new");
   s.rejoin(s.witness());
-  EXPECT_TRUE(s.pass_until([&] { return refuses_leader(s.witness()); }, 5s))
-      << "two histories share a term";
+  EXPECT_TRUE(s.refuses_within(5s)) << "two histories share a term";
 }
 
 // A restart in the lost history has skipped terms too, perhaps more than the rollback does.

@@ -33,7 +33,7 @@ class Rollbacks(WithDirectories):
 
     def two_rolled_back(self, restarts=False):
         """Returns n1 and n2, where `k` is `old` again, and n3, where it is `lost`, and which
-        has been dumped as advised."""
+        has been stopped and dumped as advised."""
         *others, witness = cluster = self.three()
         wait_durable(cluster)
         for node in others:
@@ -49,7 +49,12 @@ class Rollbacks(WithDirectories):
         self.assertEqual(ask(others[0], "GET", "k"), b"old")
         wait_code(witness.start(), "wrong-cluster")
 
-        self.assertIn("`ram dump --data-dir`", witness.status()["health_advice"])
+        witness.wait_logged("the leader n[12] lacks writes that this node has committed")
+        status = witness.status()
+        self.assertEqual(status["health"], "down")
+        self.assertRaises(resp.NotApplied, witness.ask, "GET", "k")
+        for command in ("`ram dump --data-dir`", "`ram recover --others-are-dead`"):
+            self.assertIn(command, status["health_advice"])
         stop(witness)
         dump = self.nodes.directory / "witness.ram"
         code, _, error = nodes.run("dump", "--data-dir", self.directory(witness), "-o", dump)
@@ -59,9 +64,6 @@ class Rollbacks(WithDirectories):
 
     def test_the_operator_keeps_the_data_of_the_leader(self):
         others, witness = self.two_rolled_back()
-        witness.wait_logged("the leader n[12] lacks writes that this node has committed")
-        self.assertEqual(witness.status()["health"], "down")
-        self.assertRaises(resp.NotApplied, witness.ask, "GET", "k")
         ask(others[0], "SET", "k", "new")
 
         self.empty(witness)
@@ -71,8 +73,6 @@ class Rollbacks(WithDirectories):
 
     def test_the_operator_keeps_the_data_of_the_node(self):
         others, witness = self.two_rolled_back()
-        self.assertIn("`ram recover --others-are-dead`", witness.status()["health_advice"])
-        stop(witness)
         for node in others:
             self.empty(node)
         wait_no_quorum(witness.start())
