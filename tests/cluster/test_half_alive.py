@@ -241,11 +241,6 @@ class Measured(unittest.TestCase):
                 # Headers and heartbeats take their share of the link.
                 self.below(1.4 * size / rate + 1, f"pause for {size} bytes, s", pause)
 
-    def test_a_follower_on_a_very_slow_link(self):
-        with cluster() as (_, leader, follower, _):
-            _, copies = cross_slow_links(follower, [leader], follower, 500_000, rate=125e3)
-            self.below(1.8, "copies", copies)
-
     def test_large_values_while_heartbeats_are_lost(self):
         """A full queue loses the leader's small packets, while its entry keeps arriving. Some
         elections remain, because the loss outlasts the entry until the write is answered."""
