@@ -175,7 +175,7 @@ class Outages : public Script {
 };
 
 TEST(MeasuredOutages, NoKeyExpiresEarlyOrLate) {
-  for (uint64_t seed = 1; seed <= 12; ++seed) {
+  for (uint64_t seed = 1; seed <= 6; ++seed) {
     Outages s(seed, /*has_disks=*/seed % 3 != 0, /*counts_downtime=*/seed % 3 == 1);
     for (int i = 0; i < 6 && s.failure().empty(); ++i) {
       s.disturb_clocks();

@@ -86,7 +86,9 @@ void NodeCore::note_stamps(LogIndex from) {
     if (entry.kind != EntryKind::kRecord) continue;
     const Duration raw = read_raw_clock();
     cluster_clock_.on_stamps(raw);
-    if (entry.term <= cluster_clock_.told_in() || entry.term < node_.replica().term()) return;
+    if (entry.term <= cluster_clock_.told_in()) return;
+    // An entry from this node's disk, or from an earlier leader, says nothing about the present.
+    if (!node_.leader() || entry.term < node_.replica().term()) return;
     const ElapsedMs stamp = machine::RecordReader(entry.payload.view()).header().elapsed;
     cluster_clock_.hear(entry.term, stamp, raw);
     return publish_time();

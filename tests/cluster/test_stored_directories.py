@@ -240,7 +240,8 @@ class SingleNodes(Case):
     def test_a_node_of_0_6_that_was_bootstrapped_from_a_dump(self):
         """It has no snapshot, so only the replay of its log raises the revision again."""
         self.unpack("directory-0.6.0.tar.gz")
-        [node] = self.resume([self.add("n1", "data")])
+        # The clock's floor would hide that.
+        [node] = self.resume([self.add("n1", "data").told("--revisions-from-clock=false")])
         check_dump_5(self, node)
         self.check_keys(node, "a", "log")
         self.assertEqual(node.status()["revision"], int(node.ask("GET", "revision")))
