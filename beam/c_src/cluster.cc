@@ -21,6 +21,14 @@ Term make_map(ErlNifEnv* env, std::initializer_list<std::pair<std::string_view, 
   return map;
 }
 
+std::vector<std::string> get_addresses(ErlNifEnv* env, Term list) {
+  std::vector<std::string> addresses;
+  for (Term address = 0; enif_get_list_cell(env, list, &address, &list) != 0;) {
+    addresses.emplace_back(get_bytes(env, address));
+  }
+  return addresses;
+}
+
 // Copies the fields that a map has into NodeOptions. ram_config has checked their types.
 class OptionReader {
  public:
@@ -30,6 +38,9 @@ class OptionReader {
 
   void read(std::string_view name, std::string& field) const {
     if (const auto term = find(name)) field = get_bytes(env_, *term);
+  }
+  void read(std::string_view name, std::vector<std::string>& field) const {
+    if (const auto term = find(name)) field = get_addresses(env_, *term);
   }
   void read(std::string_view name, size_t& field) const {
     if (const auto term = find(name)) field = get_unsigned(env_, *term);
@@ -174,6 +185,7 @@ Term start(ErlNifEnv* env, const Term* arguments) {
   map.read("name", options.name);
   map.read("listen", options.cluster_listen);
   map.read("advertise", options.advertise);
+  map.read("join", options.join);
   map.read("secret", options.cluster_secret);
   map.read("secret_file", options.cluster_secret_file);
   map.read("data_dir", options.data_dir);
@@ -230,11 +242,7 @@ Term available_memory(ErlNifEnv* env, const Term* /*arguments*/) {
 }
 
 Term set_join(ErlNifEnv* env, const Term* arguments) {
-  std::vector<std::string> addresses;
-  Term rest = arguments[0];
-  for (Term address = 0; enif_get_list_cell(env, rest, &address, &rest) != 0;) {
-    addresses.emplace_back(get_bytes(env, address));
-  }
+  std::vector<std::string> addresses = get_addresses(env, arguments[0]);
   const PinnedNode node;
   return node ? make_result(env, node->set_join(std::move(addresses))) : atoms.stopped;
 }

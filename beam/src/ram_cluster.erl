@@ -242,7 +242,7 @@ start_node(State) ->
 
 started(ok, State) ->
     Join = ram_config:join(),
-    case set_first_list(Join) of
+    case check_nif_version() of
         ok ->
             _ = begin_delay(),
             {ok, State#state{identity = ram_config:identity(), list = Join, founders = none}};
@@ -255,7 +255,7 @@ started({error, _, Text}, _) ->
 
 %% A prebuilt NIF of another version would ignore the settings that it does not know, even
 %% `data_dir'.
-set_first_list(Join) ->
+check_nif_version() ->
     {ok, Version} = application:get_key(ram, vsn),
     Ours = list_to_binary(Version),
     case ram_node:status() of
@@ -263,7 +263,7 @@ set_first_list(Join) ->
             {error, invalid, <<"ram_nif.so has version ", Its/binary, ", not ", Ours/binary,
                                "; update or unset RAM_NIF, and build again">>};
         _ ->
-            ram_nif:set_join(Join)
+            ok
     end.
 
 start_or_stay_out(State) ->

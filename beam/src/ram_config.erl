@@ -102,7 +102,7 @@ expect() ->
     end.
 
 -spec join() -> [binary()].
-join() -> [text(Address) || Address <- application:get_env(ram, join, [])].
+join() -> convert(addresses, application:get_env(ram, join, [])).
 
 -spec bootstrap_delay() -> non_neg_integer().
 bootstrap_delay() -> application:get_env(ram, bootstrap_delay, ?BOOTSTRAP_DELAY_MS).
@@ -134,6 +134,7 @@ node_options() ->
 
 convert(device, Value) when is_atom(Value) -> atom_to_binary(Value);
 convert(Type, Value) when Type =:= text; Type =:= path; Type =:= device -> text(Value);
+convert(addresses, Value) -> [text(Address) || Address <- Value];
 convert(_, Value) -> Value.
 
 %% A non-voting node adopts the cluster's memory limit.

@@ -11,8 +11,8 @@
                       expect/1]).
 
 all() ->
-    [a_copy_beside_its_original_stays_out, nodes_restart_one_by_one_before_and_after_discovery,
-     all_nodes_restart_before_discovery].
+    [a_copy_beside_its_original_stays_out, a_copy_with_a_join_of_its_own_takes_no_seat,
+     nodes_restart_one_by_one_before_and_after_discovery, all_nodes_restart_before_discovery].
 
 end_per_testcase(_, _) ->
     ram_test_vm:stop_all().
@@ -79,6 +79,19 @@ a_copy_beside_its_original_stays_out(Config) ->
     ok = call(Copy, fun ram:start/0),
     eventually(fun() -> is_copy(Copy) end),
     kill(Original),
+    assert_original_keeps_its_seat(Copy, Original, [Leader, Other], Config).
+
+%% Its list names a node of its own environment, which has not started yet.
+a_copy_with_a_join_of_its_own_takes_no_seat(Config) ->
+    [Leader, Other, Original] = production([b1, b2, b3], Config),
+    Copy = boot_copy(Original, b_copy, Config),
+    kill(Original),
+    {ok, Sibling} = socket:open(inet, stream),
+    ok = socket:bind(Sibling, loopback),
+    {ok, #{port := Port}} = socket:sockname(Sibling),
+    ok = call(Copy, application, set_env, [ram, join, ["127.0.0.1:" ++ integer_to_list(Port)]]),
+    ok = call(Copy, fun ram:start/0),
+    eventually(fun() -> is_copy(Copy) end),
     assert_original_keeps_its_seat(Copy, Original, [Leader, Other], Config).
 
 nodes_restart_one_by_one_before_and_after_discovery(Config) ->
