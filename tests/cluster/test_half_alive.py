@@ -152,13 +152,6 @@ def cross_slow_links(sender, receivers, writer, size, **how):
 
 
 class Always(unittest.TestCase):
-    def test_a_large_entry_crosses_a_slow_link_once(self):
-        def scenario(leader, *followers):
-            _, copies = cross_slow_links(leader, followers, followers[0], 300_000, rate=125e3)
-            self.assertLess(copies, 1.8)
-        with cluster() as (_, *voters):
-            nodes.without_election(voters, scenario)
-
     def test_a_leader_whose_entries_do_not_arrive_is_replaced(self):
         with cluster() as (_, leader, follower, other):
             for node in (follower, other):
@@ -233,6 +226,13 @@ class Measured(unittest.TestCase):
             wait_for_write(follower)
             self.assertEqual(follower.ask("STRLEN", "large"), 4 << 20)
             self.assertEqual(follower.status()["term"], term)
+
+    def test_a_large_entry_crosses_a_slow_link_once(self):
+        def scenario(leader, *followers):
+            _, copies = cross_slow_links(leader, followers, followers[0], 300_000, rate=125e3)
+            self.assertLess(copies, 1.8)
+        with cluster() as (_, *voters):
+            nodes.without_election(voters, scenario)
 
     def test_a_leader_on_a_very_slow_link(self):
         for size, rate in ((50_000, 62_500), (200_000, 62_500), (1_000_000, 125_000)):
