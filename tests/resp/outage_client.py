@@ -28,7 +28,8 @@ def pipelines(key):
     return ([("GET", other), ("INCR", key)],
             [("EVAL", SCRIPT, 1, other), ("INCR", key)],
             [("INCR", key), ("GET", key)],
-            [("GET", key), ("INCR", key)])
+            [("GET", key), ("INCR", key)],
+            [("INCR", key)])
 
 
 def redis_py(mode, addresses):
@@ -44,11 +45,22 @@ def redis_py(mode, addresses):
         client = redis.RedisCluster(
             startup_nodes=[redis.cluster.ClusterNode(*address) for address in addresses], **options)
 
-    def run(commands):
+    def send(commands):
+        if len(commands) == 1:  # in cluster mode, no pipeline refreshes the map of nodes
+            client.execute_command(*commands[0])
+            return
         pipeline = client.pipeline(transaction=False)
         for words in commands:
             pipeline.execute_command(*words)
         pipeline.execute()
+
+    def run(commands):
+        try:
+            send(commands)
+        except redis.exceptions.ClusterDownError:
+            if mode == "sentinel":  # only a new connection asks the Sentinels again
+                client.connection_pool.disconnect(inuse_connections=False)
+            raise
     return run
 
 
