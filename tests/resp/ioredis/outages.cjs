@@ -50,6 +50,9 @@ async function loop(number) {
       .then(() => 'ok', (error) => /NOQUORUM|INDOUBT|CLUSTERDOWN|$/.exec(error)[0] || error.name);
     outcomes[outcome] = (outcomes[outcome] ?? 0) + 1;
     if (outcome === 'ok') servedFrom[number] = began;
+    if (mode === 'cluster' && outcome === 'CLUSTERDOWN' && client.status === 'ready') {
+      client.disconnect(true);  // it may know only the node that is cut off
+    }
     await pause(PAUSE_MS);
   }
 }
