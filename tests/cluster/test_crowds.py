@@ -206,7 +206,8 @@ class Parked(Case):
         self.check_parked("BRPOP", 4_000, 10, 28_000, is_advised=False)
 
     def test_more_awaited_keys_than_fit(self):
-        self.check_parked("BRPOP", 1_000, 300, is_advised=False)
+        for kind in ("BRPOP", "XREAD"):
+            self.check_parked(kind, 1_000, 300, is_advised=False)
 
     def test_more_watched_keys_than_fit(self):
         self.check_parked("WATCH", 200, 2_000, is_advised=False)

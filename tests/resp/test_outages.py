@@ -23,9 +23,11 @@ import npm
 
 HERE = pathlib.Path(__file__).resolve().parent
 OUTAGE_SECONDS = (1, 1.5, 2, 2.5, 3, 3.5)
-MOVING = ("redis-py sentinel", "redis-py cluster", "ioredis sentinel", "ioredis sentinel-once",
-          "ioredis cluster", "repeater named", "repeater unnamed")
-CLIENTS = ("redis-py plain", "ioredis plain", *MOVING)
+COMMON = ("redis-py sentinel", "redis-py cluster", "ioredis sentinel", "repeater named",
+          "repeater unnamed")
+# The modes with a hyphen follow further advice of clients.md.
+CLIENTS = (*COMMON, "redis-py plain", "ioredis plain", "ioredis cluster", "ioredis sentinel-once")
+MOVING = (*COMMON, "ioredis cluster-reconnect")
 # It closes its connection when the leader changes, and sends the unanswered commands again.
 RESENDS_BY_ITSELF = "ioredis sentinel"
 

@@ -19,7 +19,7 @@ const password = process.env.RAM_TEST_PASSWORD;
 // The setups are those of docs/programming/clients.md.
 function connect() {
   if (mode === 'plain') return new Redis({ ...nodes[0], password });
-  if (mode === 'cluster') {
+  if (mode.startsWith('cluster')) {
     return new Redis.Cluster(nodes, { slotsRefreshInterval: 1000, redisOptions: { password } });
   }
   return new Redis({ sentinels: nodes, name: 'mymaster', failoverDetector: true, password,
@@ -50,7 +50,7 @@ async function loop(number) {
       .then(() => 'ok', (error) => /NOQUORUM|INDOUBT|CLUSTERDOWN|$/.exec(error)[0] || error.name);
     outcomes[outcome] = (outcomes[outcome] ?? 0) + 1;
     if (outcome === 'ok') servedFrom[number] = began;
-    if (mode === 'cluster' && outcome === 'CLUSTERDOWN' && client.status === 'ready') {
+    if (mode === 'cluster-reconnect' && outcome === 'CLUSTERDOWN' && client.status === 'ready') {
       client.disconnect(true);  // it may know only the node that is cut off
     }
     await pause(PAUSE_MS);
