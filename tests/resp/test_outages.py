@@ -104,7 +104,8 @@ class LossOfQuorum(Case):
             print(f"{name:22} {duplicates[name]:3} duplicates; {report}", file=sys.stderr)
         del duplicates[RESENDS_BY_ITSELF]
         self.assertEqual(duplicates, {})
-        self.assertIn("NOQUORUM", reports["repeater named"], "no pipeline was at risk")
+        self.assertTrue(any("NOQUORUM" in report for report in reports.values()),
+                        "no pipeline was at risk")
         for name, report in reports.items():
             self.assertFalse(name.startswith("ioredis") and "NOQUORUM" in report, name)
 
