@@ -208,7 +208,8 @@ class Undo(unittest.TestCase):
         code, dump = self.dump("copy", "--before", logged_revision(node))
         self.assertEqual(code, 0, dump)
         self.assertIn(b"precious", dump)
-        self.assertRegex(self.dump("copy", "--before", 20)[1], "is damaged, and cannot give")
+        self.assertRegex(self.dump("copy", "--before", logged_revision(node) + 18)[1],
+                         "is damaged, and cannot give")
 
     def test_each_revision_of_writes_that_share_a_commit(self):
         (node,) = self.durable(1)

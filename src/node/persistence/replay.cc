@@ -217,7 +217,12 @@ size_t Replay::apply_next() {
   }
   const consensus::LogEntry& entry = log.at(index);
   const size_t work = kReplayedEntryBytes + entry.payload.size();
+  const Revision before = state_.machine->revision();
   replay_entry(*state_.machine, entry);
+  // As in SnapshotSaver::skip_revisions().
+  if (sets_shard(entry)) {
+    snapshot_revision_ = snapshot_revision_ + (state_.machine->revision() - before);
+  }
   for (const machine::Flush& flush : state_.machine->take_flushes()) {
     schedule_.on_replayed_flush(flush.time);
   }
