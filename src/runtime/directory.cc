@@ -21,6 +21,7 @@ net::Address address_of(const std::string& text) {
 
 std::vector<std::string> texts_of(const std::vector<net::Endpoint>& endpoints) {
   std::vector<std::string> hosts;
+  hosts.reserve(endpoints.size());
   for (const net::Endpoint& endpoint : endpoints) hosts.push_back(endpoint.text());
   std::sort(hosts.begin(), hosts.end());
   if (hosts.size() > kJoinListMax) hosts.resize(kJoinListMax);

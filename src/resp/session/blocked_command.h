@@ -19,6 +19,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "resp/protocol/args.h"
 #include "resp/protocol/words.h"
 
 namespace ram::resp {

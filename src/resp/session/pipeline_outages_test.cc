@@ -177,7 +177,8 @@ TEST_F(Outages, ANodeThatIsCutOffSaysClusterdownToEveryPipeline) {
   fake_node().fence_status = fake_node().write_status = [this] { return down_; };
   for (TestClient* const client : clients) {
     for (const std::string& write : writes_) {
-      for (const std::string& requests : {write, write + write + write, "GET a\r\n" + write,
+      const std::string twice = write + write;
+      for (const std::string& requests : {write, twice + write, "GET a\r\n" + write,
                                           write + "GET a\r\n", "INCR a\r\n" + write + block_}) {
         const std::string got = codes(*client, requests);
         EXPECT_TRUE(has(got, "-CLUSTERDOWN") && !has(got, "-NOQUORUM")) << requests << got;
