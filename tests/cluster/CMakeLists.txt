@@ -131,7 +131,7 @@ ram_cluster_test(stored_splits FILE stored_directories CASES SplitStopped SplitF
 ram_cluster_test(host_limits)
 ram_cluster_test(light_rest CASES Short)
 ram_cluster_test(light_peak CASES Large.test_unread_replies Cache.test_changing_sizes
-                 Cache.test_dump)
+                 Cache.test_dump LABELS long)
 ram_cluster_test(light_snapshot FILE light_peak CASES Everything.test_snapshot LABELS more)
 # Writers do not wait for a receiver that is silent for an election timeout, and a small log is soon
 # overrun. So a receiver that other tests starve would start again and again.
@@ -186,7 +186,7 @@ ram_cluster_test(upgrade_pair FILE pair CASES WithTheRelease LABELS more upgrade
 foreach(part IN ITEMS
     bad_disks bench blocking configuring contention controlled disk_recovery disk_upkeep dump
     durable_votes every_read flushes full_disks hand_off host_limits identity large_strings leaving
-    light_catch_up light_info light_peak light_rest load measures memory mistakes misuse names
+    light_catch_up light_info light_rest load measures memory mistakes misuse names
     operating owned persistence recovery restore security shard_backups shard_contact shard_moves
     shard_tools_Contacts shard_tools_Definitions shard_tools_Restores shards shell signals splits
     streams systemd tls votes watchdog)
