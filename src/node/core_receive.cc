@@ -320,7 +320,7 @@ void NodeCore::on_message(Instant now, const Peer& from, const Heading& heading,
     // The stable index may have come from that leader, before its log was compared.
     node_.set_stable(node_.applied());
     node_.leader_watch().on_refused_leader(now);
-    return node_.log().error(other_history_reason(node_, now));
+    return node_.log().error(other_history_reason(node_, now, from.id));
   }
   // Who has all of it in its log is as good as current.
   if (long_silent && term == node_.replica().term() &&

@@ -11,6 +11,7 @@
 #include "node/membership/levels.h"
 #include "node/memory/memory_limit.h"
 #include "node/peer/member_description.h"
+#include "node/report/other_history.h"
 
 namespace ram::node {
 namespace {
@@ -56,6 +57,9 @@ bool Incarnations::admit(Instant now, const std::string& address, Frame& frame) 
     // An old copy that leads has a majority that was rolled back.
     if (leader_news_in(frame.message) != nullptr && is_old_copy(node_, heading)) {
       node_.leader_watch().on_refused_leader(now);
+      if (hears_other_history(node_, now) && !std::exchange(has_logged_old_leader_, true)) {
+        node_.log().error(other_history_reason(node_, now, heading.source));
+      }
     }
     return false;
   }

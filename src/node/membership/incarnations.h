@@ -72,6 +72,7 @@ class Incarnations {
   const OnSwitch on_switch_;
   std::map<NodeId, History> histories_;
   bool has_warned_of_room_ = false;
+  bool has_logged_old_leader_ = false;
 };
 
 }  // namespace ram::node

@@ -39,6 +39,7 @@ class Joining {
 
   // The leader has said that this node's name is in use elsewhere. Returns for how long it has.
   Duration on_name_in_use(Instant now, const Timeouts& timeouts);
+  bool was_name_lately_in_use(Instant now) const { return now < name_in_use_until_; }
 
   // ---- join requests ----
 

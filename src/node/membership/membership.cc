@@ -482,6 +482,11 @@ void Membership::on_message(Instant now, const Peer& from, const Heading& headin
       std::ranges::count(founding_.members_seen(now), from.address) == 0) {
     return;
   }
+  // A leader that misses the original for a moment, as after an election, must not let a copy in.
+  if (answer.kind == JoinAnswer::Kind::kFetch && restart_.may_be_copy(now) &&
+      joining_.was_name_lately_in_use(now)) {
+    return;
+  }
   joining_.on_answer(now, heading.cluster, from.address, answer, node_.log());
   if (answer.kind == JoinAnswer::Kind::kRefused) on_join_refusal(now, answer.reason);
   if (answer.kind != JoinAnswer::Kind::kFetch || answer.address.empty()) return;

@@ -46,7 +46,11 @@ void OwnList::on_loaded(const Found& found) {
   if (found.is_copy || stored_.empty()) return;
   // A damaged directory may show only a snapshot from before this node's admission.
   if (former_.empty() && !found.has_state) return;
-  if (former_ == node_.options().address || !is_list_of_its_own()) return;
+  const auto is_self = [this](const std::string& one) { return one == node_.options().address; };
+  if (former_ == node_.options().address || std::ranges::all_of(list_.entries(), is_self) ||
+      lists_stored_address()) {
+    return;
+  }
   node_.peers().begin_bar();
   allow_list();
   node_.log().info(cause() + "; it follows that list");
@@ -57,17 +61,18 @@ bool OwnList::is_stored(const std::string& address) const {
 }
 
 // This node may have been given another member's stored address, which then proves nothing.
-bool OwnList::is_list_of_its_own() const {
-  const auto is_other = [this](const std::string& one) { return one != node_.options().address; };
-  const auto leads_back = [&](const std::string& one) { return is_other(one) && is_stored(one); };
-  return std::ranges::any_of(list_.entries(), is_other) &&
-         std::ranges::none_of(list_.entries(), leads_back) &&
-         std::ranges::none_of(list_.ip_addresses(), leads_back);
+bool OwnList::lists_stored_address() const {
+  const auto leads_back = [this](const std::string& one) {
+    return one != node_.options().address && is_stored(one);
+  };
+  return std::ranges::any_of(list_.entries(), leads_back) ||
+         std::ranges::any_of(list_.ip_addresses(), leads_back);
 }
 
+// An empty list does not end the bar, because discovery gives one until it has found a node.
 void OwnList::on_list_change() {
   if (!has_bar()) return;
-  if (!is_list_of_its_own()) return end_bar();
+  if (lists_stored_address()) return end_bar();
   allow_list();
 }
 

@@ -52,7 +52,7 @@ class OwnList {
 
  private:
   bool is_stored(const std::string& address) const;
-  bool is_list_of_its_own() const;
+  bool lists_stored_address() const;
   void allow_list();
   void allow(const std::string& address);
   void on_named(const std::string& address);

@@ -111,7 +111,8 @@ std::vector<Finding> Reporter::findings(Instant now, const NodeStatus& status,
     find_own_disk_trouble(node_, now, status.state == NodeState::kJoining, found);
   }
   if (!node_.has_replica()) return found;
-  add_finding(found, HealthCode::kWrongCluster, other_history_reason(node_, now));
+  add_finding(found, HealthCode::kWrongCluster,
+              other_history_reason(node_, now, node_.replica().refused().id));
   find_disk_trouble(node_, now, status.durable, found);
   find_few_voters(node_, membership_.join_list().entries(), found);
   add_finding(found, HealthCode::kOptionsIgnored, ignored_options_note(node_));

@@ -12,9 +12,9 @@ bool hears_other_history(const LocalNode& node, Instant now) {
          node.leader_watch().refused_leader_heard() > now - node.timeouts().no_quorum;
 }
 
-std::string other_history_reason(const LocalNode& node, Instant now) {
+std::string other_history_reason(const LocalNode& node, Instant now, NodeId refused) {
   if (!hears_other_history(node, now)) return "";
-  const consensus::Server* const server = node.replica().latest().find(node.replica().refused().id);
+  const consensus::Server* const server = node.replica().latest().find(refused);
   const std::optional<MemberDescription> leader =
       server != nullptr ? decode_description(server->description) : std::nullopt;
   return "the leader " + (leader ? leader->name + " " : "") +

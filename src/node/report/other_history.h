@@ -15,6 +15,6 @@ namespace ram::node {
 bool hears_other_history(const LocalNode& node, Instant now);
 
 // "WHAT HAPPENED; WHAT TO DO", or empty if no such messages arrive.
-std::string other_history_reason(const LocalNode& node, Instant now);
+std::string other_history_reason(const LocalNode& node, Instant now, NodeId refused);
 
 }  // namespace ram::node
