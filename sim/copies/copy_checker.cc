@@ -1,6 +1,7 @@
 #include "sim/copies/copy_checker.h"
 
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -63,6 +64,14 @@ bool CopyChecker::is_witness(const Host& witness, const Host& host) const {
   if (original == nullptr || !original->is_active()) return false;
   if (original->replica()->id() != host.copy->member) return false;
   if (&witness == original) return host.options.address == original->options.address;
+  // Links need time to come up after a partition. Once a watch has begun, a silence is no excuse.
+  if (!host.copy->watched_since.contains(witness.number())) {
+    const node::LocalNode& node = witness.place.core().node();
+    const std::optional<Instant> heard = node.peers().last_heard(host.copy->member);
+    if (!heard || witness.place.clock().now() - *heard >= node.timeouts().silence) return false;
+    // It may have heard the copy instead.
+    if (node.peers().address_of(host.copy->member) != original->options.address) return false;
+  }
   return witness.is_voter() || original->is_voter();
 }
 
@@ -161,9 +170,12 @@ void CopyChecker::check_report(Host& host) {
 
 // A copy that has rightly joined as a new member is the original of its name from then on.
 void CopyChecker::check_membership(Host& host) {
-  const Host* const leader = site_.leader();
-  if (leader == nullptr || host.replica() == nullptr) return;
-  if (node::find_incarnation(leader->replica()->latest(), host.place.id()) == nullptr) return;
+  // The copy may be the leader by now.
+  const auto lists_it = [&](const Host* original) {
+    return original->replica() != nullptr &&
+           node::find_incarnation(original->replica()->latest(), host.place.id()) != nullptr;
+  };
+  if (host.replica() == nullptr || std::ranges::none_of(site_.originals(), lists_it)) return;
   if (!host.copy->may_join || host.replica()->id() == host.copy->member) {
     return verdict_.report(Fault::kCopyGotIn, host.label() + " gets into its original's cluster");
   }

@@ -113,7 +113,7 @@ void HistoryChecker::on_pass(Host& host) {
 }
 
 // After an undetectable start, two originals may each have a whole cluster with the other's copy.
-// So an original whose seat another process holds is not compared.
+// So an original that has no seat in the leader's cluster is not compared.
 void HistoryChecker::check_replicas() {
   Hosts originals = site_.originals();
   const Host* const leader = site_.leader();
@@ -122,7 +122,7 @@ void HistoryChecker::check_replicas() {
   std::erase_if(originals, [&](const Host* host) {
     const consensus::Configuration& members = leader->replica()->latest();
     const consensus::Server* const seat = members.find(host->replica()->id());
-    return seat != nullptr && node::incarnation_of(*seat) != host->place.id();
+    return seat == nullptr || node::incarnation_of(*seat) != host->place.id();
   });
   for (const Write& write : acknowledged_) {
     const auto holders = std::ranges::count_if(originals, [&](const Host* host) {
