@@ -159,7 +159,8 @@ void Replay::set_machine(std::unique_ptr<machine::Machine> machine) {
   }
   is_too_new_ |= machine->level() > node_.options().level;
   found_.level = std::max(found_.level, machine->level());
-  found_.last_write = machine->stamps().last;
+  // Without a snapshot, the machine is made after some entries have been read.
+  found_.last_write = std::max(found_.last_write, machine->stamps().last);
   snapshot_revision_ = machine->revision();
   state_.machine = std::move(machine);
 }
