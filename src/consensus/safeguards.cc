@@ -84,11 +84,6 @@ bool sane(const TimeoutNow& m) {
 
 // ---- F21: can the sender's log contain what is committed here? ----
 
-// Whether no log can have both entries. Terms never fall along a log.
-bool exclude_each_other(EntryId a, EntryId b) {
-  return (a.index <= b.index && a.term > b.term) || (a.index >= b.index && a.term < b.term);
-}
-
 bool contradicts(const Situation& here, EntryId shown) {
   const EntryId& last = here.committed;
   if (exclude_each_other(shown, last)) return true;
@@ -130,6 +125,10 @@ bool differ_in_one_server(const Configuration& a, const Configuration& b) {
 }
 
 }  // namespace
+
+bool exclude_each_other(EntryId a, EntryId b) {
+  return (a.index <= b.index && a.term > b.term) || (a.index >= b.index && a.term < b.term);
+}
 
 AppendEntriesResult acknowledgement(Term term, LogIndex last) {
   return {

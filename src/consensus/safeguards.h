@@ -26,6 +26,9 @@ struct EntryId {
   Term term;
 };
 
+// Whether no log can have both entries. Terms never fall along a log.
+bool exclude_each_other(EntryId a, EntryId b);
+
 // What the rules look at.
 struct Situation {
   NodeId id;

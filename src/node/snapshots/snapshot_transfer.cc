@@ -248,6 +248,17 @@ std::optional<SnapshotTransfer::Snapshot> SnapshotTransfer::take(bool wanted) {
     give_up_fetching();
     return std::nullopt;
   }
+  if (node_.has_replica() && node_.replica().installing()) {
+    // After a rollback, the source may have another history than the leader (F21).
+    const LogIndex offered = node_.replica().log().offset();
+    if (consensus::exclude_each_other({origin.index, origin.term},
+                                      {offered, node_.replica().term_at(offered)})) {
+      node_.log().warning("the snapshot from " + fetch_.source() +
+                          " has another history than the leader's; asking another node");
+      give_up_fetching();
+      return std::nullopt;
+    }
+  }
   std::unique_ptr<machine::Machine> loaded = fetch_.take_machine();
   if (!wanted || loaded->level() > node_.options().level ||
       loaded->applied() < std::max(fetch_.at_least(), origin.index)) {
